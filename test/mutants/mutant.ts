@@ -8,7 +8,7 @@ export interface Mutant {
   readonly name: string;
   /** The wrong behaviour. */
   readonly bug: string;
-  /** Simulates the whole system with these kinds of faults. Default: simulates the servers. */
+  /** Simulates the whole system with these kinds of faults. Default: simulates Raft. */
   readonly faults?: readonly SystemFaultKind[];
   /** Simulates notifications. */
   readonly notify?: true;

@@ -6,7 +6,7 @@ import { runLocksSeed } from '../sim/locks/run-locks.ts';
 import { runLongSeed } from '../sim/long/run-long.ts';
 import { runNotifySeed } from '../sim/notify/run-notify.ts';
 import { runPairSeed } from '../sim/pairs/run-pair.ts';
-import { runServerSeed } from '../sim/raft/run-raft.ts';
+import { runRaftSeed } from '../sim/raft/run-raft.ts';
 import { isSystemFaultKind } from '../sim/system/faults.ts';
 import { runSystemSeed } from '../sim/system/run-system.ts';
 
@@ -27,5 +27,5 @@ function simulate(seed: number) {
   if (process.argv[5] === 'locks') return runLocksSeed({ seed, minutes, onlyRule: process.argv[6]! });
   return faults.length > 0
     ? runSystemSeed({ seed, minutes, faults })
-    : runServerSeed({ seed, nodes: 5, minutes });
+    : runRaftSeed({ seed, nodes: 5, minutes });
 }

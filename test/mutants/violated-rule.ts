@@ -22,7 +22,15 @@ export async function violatedRule(
   { first, count, minutes }: { first: number; count: number; minutes: number },
 ): Promise<Detection | null> {
   const program = ['--import', './test/mutants/load-mutant.js', 'test/mutants/run-mutants.ts'];
-  const args = [...program, `${first}`, `${count}`, `${minutes}`, ...simulationOf(mutant)];
+  // A large young generation makes the simulations faster.
+  const args = [
+    '--max-semi-space-size=64',
+    ...program,
+    `${first}`,
+    `${count}`,
+    `${minutes}`,
+    ...simulationOf(mutant),
+  ];
   const env = await mutantVariables(root, mutant);
   const result = await execa('node', args, { cwd: root, env, timeout: timeoutMs, reject: false });
   if (result.timedOut) return { seed: first, rule: 'liveness', text: 'the simulation does not end' };

@@ -6,7 +6,7 @@ import { type LocksRunResult, repeatLocksRun, runLocksSeed } from './locks/run-l
 import { repeatLongRun, runLongSeed } from './long/run-long.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
 import { repeatPairRun, runPairSeed } from './pairs/run-pair.ts';
-import { repeatServerRun, runServerSeed } from './raft/run-raft.ts';
+import { repeatRaftRun, runRaftSeed } from './raft/run-raft.ts';
 import { repeatRemoteRun, runRemoteSeed } from './remote/run-remote.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
 import { runTargetsSeed } from './system/run-targets.ts';
@@ -23,11 +23,11 @@ export interface SeedOptions {
   readonly remote?: boolean;
   readonly nodes: number;
   readonly minutes: number;
-  /** Servers only; see `ServerRunOptions`. */
+  /** Raft only; see `RaftRunOptions`. */
   readonly agents?: number;
   readonly transitionsPerSecond?: number;
   readonly subscribers?: number;
-  /** Simulates the whole system, instead of servers or gossip alone. */
+  /** Simulates the whole system, with the checkers for hosts and notifications. */
   readonly system?: Pick<SystemRunOptions, 'nodes' | 'faults'>;
   /** With `system`: checks the targets instead. */
   readonly targets?: boolean;
@@ -57,7 +57,7 @@ export async function runSeed(seed: string, options: SeedOptions): Promise<SeedR
   if (options.remote) return withCounts(seed, await runRemoteSeed(run), repeatRemoteRun(run));
   if (options.targets) return await runTargets(seed, options);
   if (options.system !== undefined) return await runSystem(seed, options);
-  return options.gossip ? runGossip(seed, options) : await runServers(seed, options);
+  return options.gossip ? runGossip(seed, options) : await runRaft(seed, options);
 }
 
 function runGossip(seed: string, { nodes, minutes }: SeedOptions): SeedResult {
@@ -104,12 +104,9 @@ async function runTargets(seed: string, { minutes, agents, system }: SeedOptions
   return { seed, failures: violations, timeline, summary, repeat: `${repeatSystemRun(options)} --targets` };
 }
 
-async function runServers(
-  seed: string,
-  { gossip: _, notify: __, ...rest }: SeedOptions,
-): Promise<SeedResult> {
+async function runRaft(seed: string, { gossip: _, notify: __, ...rest }: SeedOptions): Promise<SeedResult> {
   const options = { seed, ...rest };
-  const { violations, timeline, counts, traceHash, configuration } = await runServerSeed(options);
+  const { violations, timeline, counts, traceHash, configuration } = await runRaftSeed(options);
   const { operations, transitions, faults, faultClasses, elections, events } = counts;
   return {
     seed,
@@ -118,6 +115,6 @@ async function runServers(
     summary:
       `${rest.nodes} servers, ${operations} operations, ${transitions} transitions, ` +
       `${faults} faults of ${faultClasses} kinds, ${elections} elections, ${events} events, trace ${traceHash}`,
-    repeat: repeatServerRun(options),
+    repeat: repeatRaftRun(options),
   };
 }

@@ -18,7 +18,7 @@ import {
 
 const usage = `Simulates a cluster in virtual time, with random faults that depend on the seed only, and checks it.
 
-npm run sim -- [OPTIONS]            servers with simplified agents, clients and gossip
+npm run sim -- [OPTIONS]            Raft, with harsh faults of disks, clocks and the network
 npm run sim -- --gossip [OPTIONS]   the gossip of many members
 npm run sim -- --system [OPTIONS]   whole agents and servers
 npm run sim -- --targets [OPTIONS]  the same, checking targets without an agent
@@ -38,9 +38,9 @@ npm run sim -- --for DURATION       all of these in turn, with random seeds, as 
 --agents COUNT      agents that are not servers
 --faults KIND,…     only with --system: ${systemFaultKinds.join(', ')};
                     "hosts" means all kinds that leave the network working
---transitions N     only for servers: status changes of checks per second
---subscribers COUNT only for servers: readers of the event log
---early-batch N     only for servers: commands that a leader appends without waiting for earlier ones`;
+--transitions N     only for Raft: status changes of checks per second
+--subscribers COUNT only for Raft: readers of the event log
+--early-batch N     only for Raft: commands that a leader appends without waiting for earlier ones`;
 
 /** What `--for` runs in turn. Each takes up to about half a minute. */
 const allSimulations = [
@@ -119,7 +119,7 @@ function subjectOf({
 }: SeedOptions): string {
   if (days) return `${days} days of two teams`;
   if (pairs) return 'pairs of histories with whole agents and servers';
-  const servers = notify ? 'notifications' : locks ? 'keys and locks' : 'servers';
+  const servers = notify ? 'notifications' : locks ? 'keys and locks' : 'Raft';
   const simulated = system || liar || remote ? 'whole agents and servers' : gossip ? 'gossip' : servers;
   return `${simulated} for ${minutes} virtual minutes, with random faults`;
 }

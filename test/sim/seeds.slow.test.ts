@@ -1,7 +1,7 @@
 /** The seeds of each simulation after the first one. `npm run test:release` and `npm run sim` run more. */
 import { describe, expect, test } from 'vitest';
 import { runGossipSeed } from './gossip/run-gossip.ts';
-import { runServerSeed } from './raft/run-raft.ts';
+import { runRaftSeed } from './raft/run-raft.ts';
 import { simulations } from './simulations.ts';
 import { runSystemSeed } from './system/run-system.ts';
 
@@ -28,7 +28,7 @@ describe.each(simulations)('$name', ({ lastSeed, cases, run }) => {
 });
 
 test.each([
-  ['servers', (seed: string) => runServerSeed({ seed, nodes: 3, minutes: 0.2 })],
+  ['Raft', (seed: string) => runRaftSeed({ seed, nodes: 3, minutes: 0.2 })],
   ['gossip', (seed: string) => runGossipSeed({ seed, nodes: 12, minutes: 1.5 })],
   ['system', (seed: string) => runSystemSeed({ seed, nodes: 3, agents: 4, minutes: 1 })],
 ])('%s: the same seed gives the same run, and another seed another one', async (_, run) => {

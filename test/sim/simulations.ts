@@ -8,7 +8,7 @@ import { repeatLiarRun, runLiarSeed } from './liar/run-liar.ts';
 import { repeatLocksRun, runLocksSeed } from './locks/run-locks.ts';
 import { repeatLongRun, runLongSeed } from './long/run-long.ts';
 import { repeatNotifyRun, runNotifySeed } from './notify/run-notify.ts';
-import { repeatServerRun, runServerSeed, type ServerRunOptions } from './raft/run-raft.ts';
+import { type RaftRunOptions, repeatRaftRun, runRaftSeed } from './raft/run-raft.ts';
 import { repeatRemoteRun, runRemoteSeed } from './remote/run-remote.ts';
 import { hostFaultKinds } from './system/faults.ts';
 import { repeatSystemRun, runSystemSeed, type SystemRunOptions } from './system/run-system.ts';
@@ -30,13 +30,13 @@ export interface Simulation {
 }
 
 export const simulations: readonly Simulation[] = [
-  { name: 'servers with frequent elections', isQuick: true, lastSeed: 2, run: servers({ minutes: 0.2 }) },
-  { name: 'servers with a minute of faults', lastSeed: 2, run: servers({ minutes: 1 }) },
-  { name: 'servers with many small appends', lastSeed: 2, run: servers({ minutes: 0.2, earlyBatch: 1 }) },
+  { name: 'Raft with frequent elections', isQuick: true, lastSeed: 2, run: raft({ minutes: 0.2 }) },
+  { name: 'Raft with a minute of faults', lastSeed: 2, run: raft({ minutes: 1 }) },
+  { name: 'Raft with many small appends', lastSeed: 2, run: raft({ minutes: 0.2, earlyBatch: 1 }) },
   {
     // Each change in the journal of an agent must be in the event log once and in order, and every subscriber
     // must receive it.
-    name: 'servers with ten subscribers',
+    name: 'Raft with ten subscribers',
     lastSeed: 2,
     async run(seed) {
       const options = {
@@ -47,8 +47,8 @@ export const simulations: readonly Simulation[] = [
         transitionsPerSecond: 20,
         subscribers: 10,
       };
-      const { violations, counts } = await runServerSeed(options);
-      expectNone(violations, repeatServerRun(options));
+      const { violations, counts } = await runRaftSeed(options);
+      expectNone(violations, repeatRaftRun(options));
       expect(counts.transitions).toBeGreaterThan(100);
       return [];
     },
@@ -152,10 +152,10 @@ export const simulations: readonly Simulation[] = [
   },
 ];
 
-function servers(settings: Omit<ServerRunOptions, 'seed' | 'nodes'>): Simulation['run'] {
+function raft(settings: Omit<RaftRunOptions, 'seed' | 'nodes'>): Simulation['run'] {
   return async (seed) => {
     const options = { seed, nodes: 5, ...settings };
-    expectNone((await runServerSeed(options)).violations, repeatServerRun(options));
+    expectNone((await runRaftSeed(options)).violations, repeatRaftRun(options));
     return [];
   };
 }

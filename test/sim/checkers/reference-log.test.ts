@@ -189,14 +189,14 @@ const transition = (offset: number, Revision: number, Output: string) =>
 
 test('transitions: each one is in the log once and in order, except one that was lost in a crash', () => {
   const transitions = new TransitionsChecker(violations, 'web-1');
-  transitions.observed(1, 'first');
-  transitions.observed(2, 'second');
+  transitions.observed('first');
+  transitions.observed('second');
   transitions.logged(transition(1, 1, 'first'));
-  transitions.reopened(1);
-  transitions.observed(2, 'second again');
+  transitions.restarted();
+  transitions.observed('second again');
   transitions.logged(transition(2, 2, 'second again'));
   transitions.finish();
-  expect([transitions.count, violations.list]).toEqual([2, []]);
+  expect([transitions.count, violations.list]).toEqual([3, []]);
 });
 
 test.each<[string, string, (transitions: TransitionsChecker) => void]>([
@@ -211,17 +211,27 @@ test.each<[string, string, (transitions: TransitionsChecker) => void]>([
   ],
   ['is in the log too early', 'transitions', (transitions) => transitions.logged(transition(1, 2, 'second'))],
   [
+    'was saved and is missing after a crash',
+    'transitions',
+    (transitions) => {
+      transitions.saved('first');
+      transitions.restarted();
+      transitions.finish();
+    },
+  ],
+  [
     'was sent and is lost in a crash',
     'journal',
     (transitions) => {
       transitions.logged(transition(1, 1, 'first'));
-      transitions.reopened(0);
+      transitions.restarted();
+      transitions.logged(transition(2, 1, 'second'));
     },
   ],
 ])('a transition %s', (_, rule, run) => {
   const transitions = new TransitionsChecker(violations, 'web-1');
-  transitions.observed(1, 'first');
-  transitions.observed(2, 'second');
+  transitions.observed('first');
+  transitions.observed('second');
   run(transitions);
   expect(rules()[0]).toBe(rule);
 });

@@ -54,14 +54,7 @@ export async function runLiarSeed({
   isRemote = false,
 }: LiarRunOptions): Promise<LiarRunResult> {
   const fleet = await createFleet(seed, isRemote);
-  const { system } = fleet;
-  const onRejection = (error: unknown) => system.noteBug('unhandled rejection', error);
-  process.on('unhandledRejection', onRejection);
-  try {
-    return await new LiarRun(fleet).run(minutes * 60_000);
-  } finally {
-    process.off('unhandledRejection', onRejection);
-  }
+  return fleet.system.recordBugs(() => new LiarRun(fleet).run(minutes * 60_000));
 }
 
 export function repeatLiarRun({ seed, minutes, isRemote }: LiarRunOptions): string {

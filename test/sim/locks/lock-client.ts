@@ -56,7 +56,7 @@ export class LockClient extends StoreClient {
     const ttlMs = nodeChecks.length > 0 && random.chance(0.5) ? 0 : random.pick([500, 1_000, 2_000]);
     return {
       name: this.name,
-      node: random.pick(this.cluster.agents).name,
+      node: random.pick(this.cluster.system.clients).name,
       lockDelayNs: random.pick([0, 0, 500, 1_500, 4_000]) * 1e6,
       behavior: random.pick(['release', 'delete'] as const),
       ttl: `${ttlMs}ms`,

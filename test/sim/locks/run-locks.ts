@@ -7,7 +7,7 @@ import { checkHolders } from '../checkers/lock-holders.ts';
 import { type Violation, Violations } from '../checkers/violations.ts';
 import { perfectLink } from '../machine/network.ts';
 import { SeededRandom } from '../machine/random.ts';
-import { ServerCluster } from '../raft/cluster.ts';
+import { RaftCluster } from '../raft/cluster.ts';
 import { type Configuration, randomConfiguration } from '../raft/configuration.ts';
 import { notConverged } from '../raft/convergence.ts';
 import { Faults } from '../raft/faults/faults.ts';
@@ -41,10 +41,9 @@ const stepMs = 50;
 const recoveryMs = 7_000;
 /** Then they are checked under load for this time. */
 const calmMs = 3_000;
-const silent = { debug() {}, info() {}, warn() {}, error() {} };
 
-export function runLocksSeed(options: LocksRunOptions): Promise<LocksRunResult> {
-  return new LocksRun(options).run();
+export async function runLocksSeed(options: LocksRunOptions): Promise<LocksRunResult> {
+  return new LocksRun(await RaftCluster.create(options.seed, configurationOf(options)), options).run();
 }
 
 export function repeatLocksRun({ seed, minutes }: LocksRunOptions): string {
@@ -60,15 +59,14 @@ function configurationOf({ seed, minutes }: LocksRunOptions): Configuration {
 }
 
 class LocksRun {
-  readonly #cluster: ServerCluster;
+  readonly #cluster: RaftCluster;
   readonly #faults: Faults;
   readonly #observer: StoreObserver;
   readonly #lockClients: LockClient[];
   readonly #watchClients: WatchClient[];
   readonly #onlyRule: string | undefined;
 
-  constructor(options: LocksRunOptions) {
-    const cluster = new ServerCluster(options.seed, configurationOf(options), silent);
+  constructor(cluster: RaftCluster, options: LocksRunOptions) {
     const observer = new StoreObserver(cluster, new Violations(options.onlyRule));
     this.#cluster = cluster;
     this.#observer = observer;
@@ -91,7 +89,10 @@ class LocksRun {
     checkHolders(violations, holdings, (id) => sessions.reliableUntilMs(id));
     return {
       violations: [...violations.list, ...(this.#onlyRule === undefined ? cluster.violations.list : [])],
-      timeline: [`random configuration: ${JSON.stringify(cluster.configuration)}`, ...cluster.timeline],
+      timeline: [
+        `random configuration: ${JSON.stringify(cluster.configuration)}`,
+        ...cluster.system.timeline,
+      ],
       counts: { faults: this.#faults.count, elections: cluster.raft.elections, ...counts },
     };
   }
@@ -140,8 +141,7 @@ class LocksRun {
 
   async #lastPhase(): Promise<void> {
     const cluster = this.#cluster;
-    for (const client of cluster.clients) client.stop();
-    for (const agent of cluster.agents) agent.stopTransitions();
+    cluster.stopLoad();
     cluster.note('the clients stop');
     await this.#waitFor(30_000, () =>
       this.#lockClients.some(({ isBusy }) => isBusy) ? 'a client is busy' : '',

@@ -15,11 +15,9 @@ import type {
 } from '../../../proto/rpc/rpc.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import type { SeededRandom } from '../machine/random.ts';
+import { Caller, rpcPort } from '../raft/caller.ts';
 import { certainFailures } from '../raft/client.ts';
-import { type Client, knownServer, type ServerCluster } from '../raft/cluster.ts';
-import { PeerRpc } from '../raft/network/peer-rpc.ts';
-import type { RpcClient } from '../raft/network/rpc-network.ts';
-import { rpcPort } from '../raft/server.ts';
+import type { Client, RaftCluster } from '../raft/cluster.ts';
 import type { StoreObserver } from './store-observer.ts';
 
 /** Some are prefixes of others. */
@@ -29,32 +27,36 @@ export const lockKeys = ['lock/1', 'lock/2'];
 
 export abstract class StoreClient implements Client {
   readonly name: string;
-  protected readonly cluster: ServerCluster;
+  protected readonly cluster: RaftCluster;
   protected readonly observer: StoreObserver;
   protected readonly random: SeededRandom;
   protected readonly process: VirtualProcess;
   protected isStopped = false;
-  readonly #client: RpcClient;
-  readonly #direct = new Map<string, Rpc>();
+  readonly #caller: Caller;
   /** Half of the clients use the link of an agent, which repeats some calls. */
   readonly #link: ServerLink | null;
   #values = 0;
 
-  constructor(name: string, cluster: ServerCluster, observer: StoreObserver) {
+  constructor(name: string, cluster: RaftCluster, observer: StoreObserver) {
     this.name = name;
     this.cluster = cluster;
     this.observer = observer;
     this.random = cluster.random.fork(name);
-    const host = cluster.addHost(name);
-    this.process = host.boot();
-    const peer = { nodeId: name, node: name, kind: 'agent', clusterId: '' } as const;
-    this.#client = { host, site: host.site, process: this.process, peer: () => peer };
+    this.#caller = new Caller(cluster.system, name);
+    this.process = this.#caller.process;
     this.#link = this.random.chance(0.5)
       ? new GossipServers({
           clock: this.process,
           random: this.random.fork('pool'),
-          connect: (address, signal) => cluster.rpcNetwork.dial(this.#client, address, signal),
-          servers: () => cluster.servers.map(knownServer),
+          connect: (address, signal) => this.#caller.connect(address, signal),
+          servers: () =>
+            cluster.servers
+              .filter(({ id }) => id !== '')
+              .map(({ id, name, host }) => ({
+                nodeId: id,
+                name,
+                address: { host: host.site, port: rpcPort },
+              })),
           savedServers: () => [],
         }).link
       : null;
@@ -81,7 +83,7 @@ export abstract class StoreClient implements Client {
   }
 
   protected background(run: () => Promise<unknown>): void {
-    run().catch((error: unknown) => this.cluster.noteBug(this.name, error));
+    run().catch((error: unknown) => this.cluster.system.noteBug(this.name, error));
   }
 
   protected pause(fromMs: number, toMs: number): Promise<void> {
@@ -91,13 +93,7 @@ export abstract class StoreClient implements Client {
   /** Default: the link, or any server. */
   protected rpc(site?: string): Rpc {
     if (site === undefined && this.#link !== null) return this.#link;
-    const host = site ?? this.random.pick(this.cluster.servers).host.site;
-    if (!this.#direct.has(host))
-      this.#direct.set(
-        host,
-        new PeerRpc(this.cluster.rpcNetwork, this.#client, () => ({ host, port: rpcPort })),
-      );
-    return this.#direct.get(host)!;
+    return this.#caller.at(site ?? this.random.pick(this.cluster.servers).host.site);
   }
 
   protected callOptions(): { timeoutMs: number } {

@@ -11,7 +11,7 @@ import { KeysChecker } from '../checkers/keys.ts';
 import type { Holding } from '../checkers/lock-holders.ts';
 import { SessionsChecker } from '../checkers/sessions.ts';
 import type { Violations } from '../checkers/violations.ts';
-import type { ServerCluster } from '../raft/cluster.ts';
+import type { RaftCluster } from '../raft/cluster.ts';
 
 export class StoreObserver {
   readonly violations: Violations;
@@ -22,9 +22,9 @@ export class StoreObserver {
   readonly counts: Record<string, number> = {};
   /** Of the newest entry that a server has applied. */
   index = 0;
-  readonly #cluster: ServerCluster;
+  readonly #cluster: RaftCluster;
 
-  constructor(cluster: ServerCluster, violations: Violations) {
+  constructor(cluster: RaftCluster, violations: Violations) {
     const nowMs = () => cluster.clock.nowMs();
     this.#cluster = cluster;
     this.violations = violations;

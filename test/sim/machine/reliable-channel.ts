@@ -1,7 +1,4 @@
-/**
- * One direction of a simulated connection: everything arrives once and in order, unless the channel is
- * closed.
- */
+/** One direction of a simulated connection: everything arrives once and in order. */
 import type { Clock } from '../../../proto/runtime/host.ts';
 import type { VirtualNetwork } from './network.ts';
 import type { VirtualProcess } from './process.ts';
@@ -27,18 +24,12 @@ export class ReliableChannel {
   readonly #environment: ChannelEnvironment;
   readonly #from: ChannelEnd;
   readonly #to: ChannelEnd;
-  #waiting: (() => void)[] = [];
+  readonly #waiting: (() => void)[] = [];
   #isSending = false;
-  #closed = false;
   readonly #onReset: () => void;
 
   /** `onReset`: data arrived at the host after the receiving process had ended. */
-  constructor(
-    environment: ChannelEnvironment,
-    from: ChannelEnd,
-    to: ChannelEnd,
-    onReset: () => void = () => {},
-  ) {
+  constructor(environment: ChannelEnvironment, from: ChannelEnd, to: ChannelEnd, onReset: () => void) {
     this.#environment = environment;
     this.#from = from;
     this.#to = to;
@@ -47,22 +38,16 @@ export class ReliableChannel {
 
   /** `arrive` runs at the receiver. Data of a process that has ended is not sent. */
   push(arrive: () => void): void {
-    if (this.#closed || this.#from.process.stopped) return;
+    if (this.#from.process.stopped) return;
     this.#waiting.push(arrive);
     if (this.#isSending) return;
     this.#isSending = true;
     this.#arriveIn(Math.min(delayMsMax, this.#environment.network.streamDelayMs()));
   }
 
-  close(): void {
-    this.#closed = true;
-    this.#waiting = [];
-  }
-
   #arriveIn(delayMs: number): void {
     this.#environment.clock.after(delayMs, () => {
       const { clock, network, trace } = this.#environment;
-      if (this.#closed) return;
       if (!network.reaches(this.#from.site, this.#to.site)) {
         this.#arriveIn(retransmitMs);
         return;
@@ -70,11 +55,7 @@ export class ReliableChannel {
       trace.mix(Math.round(clock.nowMs() * 1_000) | 0);
       this.#isSending = false;
       if (this.#to.process.stopped) this.#onReset();
-      for (const arrive of this.#waiting.splice(0)) {
-        this.#to.process.deliver(() => {
-          if (!this.#closed) arrive();
-        });
-      }
+      for (const arrive of this.#waiting.splice(0)) this.#to.process.deliver(arrive);
     });
   }
 }

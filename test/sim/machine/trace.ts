@@ -9,8 +9,4 @@ export class Trace {
   mix(value: number): void {
     this.#hash = Math.imul(this.#hash ^ value, 0x01000193);
   }
-
-  mixText(text: string): void {
-    for (let i = 0; i < text.length; i++) this.mix(text.charCodeAt(i));
-  }
 }

@@ -3,33 +3,14 @@
  * at the same or another server. It reads in all three consistency modes. All operations and answers are
  * recorded in the history.
  */
-import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
+import { type ErrorCode, isExpected } from '../../../proto/errors.ts';
 import type { IdempotencyKey, ReadMode, Rpc } from '../../../proto/rpc/rpc.ts';
 import type { CatalogCommand } from '../../../proto/schema/command.ts';
-import { type ValuesChecker, valueCheck } from '../checkers/values.ts';
-import type { Violations } from '../checkers/violations.ts';
-import type { SimHost } from '../machine/host.ts';
-import type { VirtualProcess } from '../machine/process.ts';
+import { valueCheck } from '../checkers/values.ts';
 import type { SeededRandom } from '../machine/random.ts';
-import type { ClientHistory, PendingOperation } from './client-history.ts';
-import { PeerRpc } from './network/peer-rpc.ts';
-import type { RpcNetwork } from './network/rpc-network.ts';
-import { rpcPort } from './server.ts';
-
-export interface ClientPorts {
-  readonly host: SimHost;
-  readonly rpcNetwork: RpcNetwork;
-  readonly random: SeededRandom;
-  readonly history: ClientHistory;
-  readonly values: ValuesChecker;
-  readonly violations: Violations;
-  /** Average time between two operations of this client. */
-  thinkMs(): number;
-  readonly keys: number;
-  /** Addresses of the servers. */
-  servers(): readonly string[];
-  onBug(error: unknown): void;
-}
+import { Caller } from './caller.ts';
+import type { PendingOperation } from './client-history.ts';
+import type { RaftCluster } from './cluster.ts';
 
 /** Errors after which a write has not taken effect. After all others it may have. */
 export const certainFailures: readonly ErrorCode[] = [
@@ -55,27 +36,30 @@ interface Write {
 }
 
 export class SimClient {
-  readonly #ports: ClientPorts;
-  readonly #process: VirtualProcess;
-  readonly #rpcs = new Map<string, PeerRpc>();
+  readonly #name: string;
+  readonly #cluster: RaftCluster;
+  readonly #random: SeededRandom;
+  readonly #caller: Caller;
   #writes = 0;
   #value = '';
   #stopped = false;
 
-  constructor(ports: ClientPorts) {
-    this.#ports = ports;
-    this.#process = ports.host.boot();
+  constructor(name: string, cluster: RaftCluster) {
+    this.#name = name;
+    this.#cluster = cluster;
+    this.#random = cluster.random.fork(name);
+    this.#caller = new Caller(cluster.system, name);
   }
 
   start(): void {
-    this.#run().catch((error: unknown) => this.#ports.onBug(error));
+    this.#run().catch((error: unknown) => this.#cluster.system.noteBug(this.#name, error));
   }
 
   /** Starts one operation at this server. */
   sendTo(site: string): void {
     if (this.#stopped) return;
-    const operation = this.#ports.random.chance(0.4) ? this.#write(site) : this.#read(site);
-    operation.catch((error: unknown) => this.#ports.onBug(error));
+    const operation = this.#random.chance(0.4) ? this.#write(site) : this.#read(site);
+    operation.catch((error: unknown) => this.#cluster.system.noteBug(this.#name, error));
   }
 
   /** Starts no new operations. */
@@ -84,9 +68,9 @@ export class SimClient {
   }
 
   async #run(): Promise<void> {
-    const { random } = this.#ports;
+    const random = this.#random;
     for (;;) {
-      await this.#pause(random.between(0, 2 * this.#ports.thinkMs()));
+      await this.#pause(random.between(0, 2 * this.#thinkMs()));
       if (this.#stopped) return;
       if (random.chance(0.6)) await this.#write();
       else await this.#read();
@@ -94,15 +78,16 @@ export class SimClient {
   }
 
   async #write(site?: string): Promise<void> {
-    const { host, random, history, values } = this.#ports;
+    const { history, values } = this.#cluster;
+    const random = this.#random;
     this.#writes += 1;
-    const name = `${host.name}-${this.#writes}`;
+    const name = `${this.#name}-${this.#writes}`;
     if (this.#value === '' || random.chance(0.9)) this.#value = name;
     const value = this.#value;
     const key = this.#pickKey();
     const ticket = history.invoke(key, { kind: 'write', value });
     values.invoked(value);
-    const idempotencyKey = random.chance(0.85) ? { client: host.name, key: name } : null;
+    const idempotencyKey = random.chance(0.85) ? { client: this.#name, key: name } : null;
     const write: Write = { key, value, idempotencyKey, ticket, errors: [], answer: null, site };
     if (idempotencyKey === null) await this.#send(write);
     else if (random.chance(0.2)) {
@@ -123,13 +108,13 @@ export class SimClient {
   }
 
   async #send(write: Write): Promise<void> {
-    const { history, values, violations } = this.#ports;
+    const { history, values, violations } = this.#cluster;
     const { key, value, idempotencyKey, ticket, site } = write;
     try {
       const answer = await this.#serverAt(site).call(
         'catalog.write',
         { body: registration(key, value), idempotencyKey },
-        { timeoutMs: this.#ports.random.between(300, 5_000) },
+        { timeoutMs: randomTimeoutMs(this.#random) },
       );
       if (write.answer === null) {
         write.answer = answer;
@@ -151,7 +136,7 @@ export class SimClient {
   }
 
   #recordFailure({ value, errors, ticket }: Write): void {
-    const { history, values } = this.#ports;
+    const { history, values } = this.#cluster;
     if (errors.every((code) => certainFailures.includes(code))) {
       history.refused(ticket);
       values.refused(value);
@@ -159,7 +144,8 @@ export class SimClient {
   }
 
   async #read(site?: string): Promise<void> {
-    const { random, history, values } = this.#ports;
+    const { history, values } = this.#cluster;
+    const random = this.#random;
     const mode: ReadMode = random.pick(['default', 'consistent', 'stale']);
     const node = this.#pickKey();
     // A stale read may return an older value, so it is not part of the history. Its value must match its
@@ -180,26 +166,29 @@ export class SimClient {
   }
 
   #pickKey(): string {
-    return `ext-${this.#ports.random.int(0, this.#ports.keys)}`;
+    return `ext-${this.#random.int(0, this.#cluster.configuration.keys)}`;
   }
 
-  #serverAt(given: string | undefined): PeerRpc {
-    const { rpcNetwork, host, random } = this.#ports;
-    const sites = this.#ports.servers();
-    if (sites.length === 0) throw new ExpectedError('NO_SERVERS');
-    const site = given ?? random.pick(sites);
-    const known = this.#rpcs.get(site);
-    if (known !== undefined) return known;
-    const peer = { nodeId: host.name, node: host.name, kind: 'agent', clusterId: '' } as const;
-    const client = { host, site: host.site, process: this.#process, peer: () => peer };
-    const rpc = new PeerRpc(rpcNetwork, client, () => ({ host: site, port: rpcPort }));
-    this.#rpcs.set(site, rpc);
-    return rpc;
+  #serverAt(site: string | undefined): Rpc {
+    return this.#caller.at(site ?? this.#random.pick(this.#cluster.servers).host.site);
+  }
+
+  /** Average time between two operations. It is shorter while there were fewer than configured. */
+  #thinkMs(): number {
+    const { clock, configuration, history } = this.#cluster;
+    const { clients, operationsPerSecond } = configuration;
+    const averageMs = (1_000 * clients) / operationsPerSecond;
+    return history.length < (clock.nowMs() / 1_000) * operationsPerSecond ? averageMs / 10 : averageMs;
   }
 
   #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#process.after(delayMs, resolve));
+    return new Promise((resolve) => this.#caller.process.after(delayMs, resolve));
   }
+}
+
+/** Some calls outlast the 7 s for which a server holds them while it has no leader. */
+function randomTimeoutMs(random: SeededRandom): number {
+  return random.chance(0.3) ? 12_000 : random.between(300, 5_000);
 }
 
 /**

@@ -3,12 +3,11 @@
  * are very small, so that rare situations happen within a minute.
  */
 
-import type { AutopilotLimits } from '../../../server/leader/autopilot.ts';
 import type { ConsensusLimits } from '../../../server/raft/consensus/consensus.ts';
 import type { LinkQuality } from '../machine/network.ts';
 import { SeededRandom } from '../machine/random.ts';
 
-export interface ServerRunOptions {
+export interface RaftRunOptions {
   readonly seed: number | string;
   /** Number of servers at the start. */
   readonly nodes: number;
@@ -18,7 +17,7 @@ export interface ServerRunOptions {
   readonly agents?: number;
   /** Status changes per second on all agents together. Default 2. */
   readonly transitionsPerSecond?: number;
-  /** Number of subscribers to the event log, distributed over the agents. Default 3. */
+  /** Number of subscribers to the event log. Default 3. */
   readonly subscribers?: number;
   /**
    * Number of commands that a leader appends without waiting for earlier ones. Default: that of production.
@@ -53,10 +52,6 @@ export interface Configuration {
   readonly operationsPerSecond: number;
   readonly keys: number;
   readonly consensus: Partial<ConsensusLimits>;
-  readonly autopilot: Partial<AutopilotLimits>;
-  readonly compareIntervalMs: number;
-  readonly holdMs: number;
-  readonly suspicionMs: number;
   /** Maximum error of the clock speed; 0.02 is 2 %. */
   readonly clockDrift: number;
   /** Maximum factor between the slowest and the fastest disk. */
@@ -64,8 +59,12 @@ export interface Configuration {
   /** Duration of one turn of a server's event loop. */
   readonly turnMs: number;
   readonly linkQuality: LinkQuality;
+  /** The messages of one batch arrive separately, so they may be reordered. */
   readonly splitBatches: boolean;
-  /** See `SimServerPorts`. */
+  /**
+   * Share of the append messages that are sent with fewer entries or none. Followers must work with every
+   * correct leader, not only with ours, which always sends as much as possible.
+   */
   readonly shortAppendShare: number;
   readonly compareStatesEvery: number;
   /** Each class is chosen as often as it is listed. */
@@ -79,7 +78,7 @@ export interface Configuration {
 
 const faultClassesMin = 3;
 
-export function randomConfiguration(options: ServerRunOptions): Configuration {
+export function randomConfiguration(options: RaftRunOptions): Configuration {
   const random = new SeededRandom(`configuration of ${options.seed}`);
   const pick = <T>(...values: readonly T[]): T => random.pick(values);
   const agents = options.agents ?? 3;
@@ -109,14 +108,6 @@ export function randomConfiguration(options: ServerRunOptions): Configuration {
         snapshotTicks: pick(30, 100, 600),
       },
     },
-    autopilot: {
-      intervalMs: 1_000,
-      stableMs: pick(500, 2_000, 10_000),
-      deadMs: pick(4_000, 15_000, 60_000),
-    },
-    compareIntervalMs: pick(5_000, 20_000, 60_000),
-    holdMs: pick(500, 2_000, 7_000),
-    suspicionMs: random.between(1_500, 6_000),
     clockDrift: pick(0, 0, 0.0005, 0.02, 0.2),
     diskSpread: pick(1, 1, 10, 100),
     turnMs: isBusy ? 5 : 0,

@@ -1,37 +1,37 @@
 /** What must be true of a cluster within a bounded time after the last fault. */
 import { hashOfState } from '../checkers/state.ts';
-import type { ServerCluster } from './cluster.ts';
-import type { SimServer } from './server.ts';
+import type { RaftCluster } from './cluster.ts';
+import type { RaftServer } from './server.ts';
 
-export function hasConverged(cluster: ServerCluster, present: readonly SimServer[]): boolean {
+export function hasConverged(cluster: RaftCluster, present: readonly RaftServer[]): boolean {
   return notConverged(cluster, present) === '';
 }
 
 /** The first condition that is not met yet; '' when the cluster has converged. */
-export function notConverged(cluster: ServerCluster, present: readonly SimServer[]): string {
-  const { history, agents, referenceLog, leader } = cluster;
+export function notConverged(cluster: RaftCluster, present: readonly RaftServer[]): string {
+  const { history, checks, subscribers, leader } = cluster;
+  const { last } = cluster.system.referenceLog;
   if (leader === undefined) return `there is no leader (${present.map(describe).join('; ')})`;
   if (history.open > 0) return `${history.open} operations have not ended`;
-  for (const agent of agents) {
-    if (agent.unacknowledged !== 0)
-      return `${agent.name} has ${agent.unacknowledged ?? 'unread'} journal records that are not acknowledged`;
+  for (const { name, api } of cluster.system.clients) {
+    if (api === null) return `${name} has not started`;
+    if (api.journalLength() > 0)
+      return `${name} has ${api.journalLength()} journal records that are not acknowledged`;
   }
   for (const server of present) {
     const difference = differs(server, leader);
     if (difference !== '') return `${server.name} differs from ${leader.name} in its ${difference}`;
   }
-  for (const agent of agents) {
-    for (const { at } of agent.subscribers) {
-      if (at < referenceLog.last)
-        return `a subscriber on ${agent.name} has ${at} of ${referenceLog.last} events`;
-    }
-    const wrong = wrongRow(agent.name, agent.ownChecks(), leader);
+  const behind = subscribers.find(({ at }) => at < last);
+  if (behind !== undefined) return `${behind.name} has ${behind.at} of ${last} events`;
+  for (const each of checks) {
+    const wrong = wrongRow(each.agent.name, each.current(), leader);
     if (wrong !== '') return wrong;
   }
   return '';
 }
 
-function differs(server: SimServer, leader: SimServer): string {
+function differs(server: RaftServer, leader: RaftServer): string {
   const one = server.consensus;
   const other = leader.consensus;
   if (one === null || other === null) return 'process';
@@ -58,7 +58,7 @@ function isMember(
 function wrongRow(
   node: string,
   own: readonly { readonly id: string; readonly status: string }[],
-  leader: SimServer,
+  leader: RaftServer,
 ): string {
   const { catalog } = leader.consensus!.fsm.state;
   for (const { id, status } of own) {
@@ -69,7 +69,7 @@ function wrongRow(
   return '';
 }
 
-function describe({ name, host, consensus }: SimServer): string {
+function describe({ name, host, consensus }: RaftServer): string {
   if (!host.running) return `${name} ${host.up ? 'is paused' : 'is down'}`;
   if (consensus === null) return `${name} has not joined a cluster`;
   const { role, term, lastIndex, commit, membership } = consensus.raftNode.status();

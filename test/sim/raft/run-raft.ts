@@ -1,21 +1,20 @@
 /**
- * One simulated run of a cluster of servers, in two phases. The safety phase injects faults of networks,
+ * One simulated run of Raft, in two phases. The safety phase injects faults of networks,
  * disks, clocks, hosts and operators under load, while the checkers look for violated rules. In the liveness
  * phase all faults end, and the cluster must converge within a bounded time: one leader, equal logs and
  * states, and no operation, journal record or event outstanding.
  */
-import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { Violation } from '../checkers/violations.ts';
-import { ServerCluster } from './cluster.ts';
-import { type Configuration, randomConfiguration, type ServerRunOptions } from './configuration.ts';
+import { RaftCluster } from './cluster.ts';
+import { type Configuration, type RaftRunOptions, randomConfiguration } from './configuration.ts';
 import { hasConverged, notConverged } from './convergence.ts';
 import { Faults } from './faults/faults.ts';
 import { disturbIdleCluster } from './faults/idle-disturbances.ts';
-import type { SimServer } from './server.ts';
+import type { RaftServer } from './server.ts';
 
-export type { ServerRunOptions } from './configuration.ts';
+export type { RaftRunOptions } from './configuration.ts';
 
-export interface ServerRunResult {
+export interface RaftRunResult {
   readonly violations: readonly Violation[];
   /** Equal for equal runs. */
   readonly traceHash: string;
@@ -44,17 +43,12 @@ const extensionMax = 10;
 const convergeMsMax = 120_000;
 const pollMs = 500;
 
-const silent: Logger = { debug() {}, info() {}, warn() {}, error() {} };
-
-export async function runServerSeed(
-  options: ServerRunOptions,
-  logger: Logger = silent,
-): Promise<ServerRunResult> {
-  return new ServerRun(options, logger).run();
+export async function runRaftSeed(options: RaftRunOptions): Promise<RaftRunResult> {
+  return new RaftRun(await RaftCluster.create(options.seed, randomConfiguration(options))).run();
 }
 
 /** The command that repeats a run. */
-export function repeatServerRun(options: ServerRunOptions): string {
+export function repeatRaftRun(options: RaftRunOptions): string {
   const { seed, nodes, minutes, agents, transitionsPerSecond, subscribers, earlyBatch } = options;
   const own = { agents, transitions: transitionsPerSecond, subscribers, 'early-batch': earlyBatch };
   const more = Object.entries(own)
@@ -63,18 +57,18 @@ export function repeatServerRun(options: ServerRunOptions): string {
   return `npm run sim -- --seed ${seed} --nodes ${nodes} --minutes ${minutes}${more.join('')}`;
 }
 
-class ServerRun {
+class RaftRun {
   readonly #configuration: Configuration;
-  readonly #cluster: ServerCluster;
+  readonly #cluster: RaftCluster;
   readonly #faults: Faults;
 
-  constructor(options: ServerRunOptions, logger: Logger) {
-    this.#configuration = randomConfiguration(options);
-    this.#cluster = new ServerCluster(options.seed, this.#configuration, logger);
+  constructor(cluster: RaftCluster) {
+    this.#configuration = cluster.configuration;
+    this.#cluster = cluster;
     this.#faults = new Faults(this.#cluster);
   }
 
-  async run(): Promise<ServerRunResult> {
+  async run(): Promise<RaftRunResult> {
     await this.#cluster.recordBugs(async () => {
       await this.#safetyPhase();
       if (this.#cluster.violations.none) await this.#livenessPhase();
@@ -113,9 +107,8 @@ class ServerRun {
 
   /** Ends all faults and waits until the cluster has converged. */
   async #livenessPhase(): Promise<void> {
-    const { clock, clients, agents, violations } = this.#cluster;
-    for (const client of clients) client.stop();
-    for (const agent of agents) agent.stopTransitions();
+    const { clock, violations } = this.#cluster;
+    this.#cluster.stopLoad();
     const absent = this.#absent();
     this.#faults.heal(absent);
     const without = absent.length === 0 ? '' : ` except those of ${absent.map(({ name }) => name).join(' ')}`;
@@ -136,8 +129,8 @@ class ServerRun {
 
   /** Checks that need the whole run. */
   #checkWholeRun(): void {
-    const { history, agents, servers, violations, state, referenceLog } = this.#cluster;
-    for (const agent of agents) agent.transitions.finish();
+    const { history, checks, servers, violations, state } = this.#cluster;
+    for (const { transitions } of checks) transitions.finish();
     for (const server of servers) {
       if (server.consensus !== null) state.compareState(server.name, server.consensus.fsm);
     }
@@ -148,19 +141,10 @@ class ServerRun {
         () => `${key} is ${result}:\n${history.describe(key).join('\n')}`,
       );
     }
-    for (const agent of agents) {
-      for (const subscriber of agent.subscribers) {
-        violations.check(
-          subscriber.at === referenceLog.last,
-          'subscriber',
-          () => `${subscriber.name} has ${subscriber.at} of ${referenceLog.last} events`,
-        );
-      }
-    }
   }
 
   /** Servers whose faults do not end. The others always have a majority. */
-  #absent(): SimServer[] {
+  #absent(): RaftServer[] {
     if (this.#configuration.livenessPhase === 'allServers') return [];
     const { servers, random } = this.#cluster;
     const memberships = servers.flatMap(({ consensus }) => {
@@ -173,22 +157,23 @@ class ServerRun {
     return random.shuffle(servers).slice(0, spare);
   }
 
-  #result(): ServerRunResult {
-    const { violations, trace, history, raft, referenceLog, servers, agents } = this.#cluster;
+  #result(): RaftRunResult {
+    const { violations, history, raft, servers, checks } = this.#cluster;
+    const { trace, referenceLog } = this.#cluster.system;
     const withNames = (text: string) =>
-      servers.reduce((rewithNames, { id, name }) => rewithNames.replaceAll(id, name), text);
+      servers.reduce((named, { id, name }) => (id === '' ? named : named.replaceAll(id, name)), text);
     return {
       violations: violations.list.map(({ rule, text }) => ({ rule, text: withNames(text) })),
       traceHash: trace.hash,
       configuration: this.#configuration,
-      timeline: this.#cluster.timeline,
+      timeline: this.#cluster.system.timeline,
       counts: {
         operations: history.length,
         faults: this.#faults.count,
         faultClasses: this.#faults.injected.size,
         events: referenceLog.last,
         elections: raft.elections,
-        transitions: agents.reduce((sum, { transitions }) => sum + transitions.count, 0),
+        transitions: checks.reduce((sum, { transitions }) => sum + transitions.count, 0),
       },
     };
   }

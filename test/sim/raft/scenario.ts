@@ -4,10 +4,10 @@ import { type ErrorCode, isExpected } from '../../../proto/errors.ts';
 import { valueCheck } from '../checkers/values.ts';
 import { perfectLink } from '../machine/network.ts';
 import { registration } from './client.ts';
-import { ServerCluster } from './cluster.ts';
+import { RaftCluster } from './cluster.ts';
 import type { Configuration } from './configuration.ts';
 import { notConverged } from './convergence.ts';
-import type { SimServer } from './server.ts';
+import type { RaftServer } from './server.ts';
 
 /** Answer or error of a write. */
 export type WriteResult =
@@ -23,11 +23,6 @@ const noFaults: Configuration = {
   operationsPerSecond: 10,
   keys: 1,
   consensus: { tickMs: 100 },
-  autopilot: { deadMs: 3_600_000 },
-  compareIntervalMs: 60_000,
-  holdMs: 2_000,
-  // Gossip reports no failures.
-  suspicionMs: 3_600_000,
   clockDrift: 0,
   diskSpread: 1,
   turnMs: 0,
@@ -41,37 +36,36 @@ const noFaults: Configuration = {
   livenessPhase: 'allServers',
 };
 
-const silent = { debug() {}, info() {}, warn() {}, error() {} };
 /** Maximum time for one step. */
 const timeoutMs = 30_000;
 
 export class Scenario {
-  readonly cluster: ServerCluster;
+  readonly cluster: RaftCluster;
   /** Values that were written. A repeated write counts once. */
   readonly #values = new Set<string>();
 
-  private constructor(seed: string, configuration: Configuration) {
-    this.cluster = new ServerCluster(seed, configuration, silent);
+  private constructor(cluster: RaftCluster) {
+    this.cluster = cluster;
   }
 
   /** Resolves when the cluster has converged. */
   static async open(seed: string, changes: Partial<Configuration> = {}): Promise<Scenario> {
-    const scenario = new Scenario(seed, { ...noFaults, ...changes });
+    const scenario = new Scenario(await RaftCluster.create(seed, { ...noFaults, ...changes }));
     scenario.cluster.start();
     await scenario.until(() => notConverged(scenario.cluster, scenario.cluster.servers) === '');
     return scenario;
   }
 
-  get servers(): readonly SimServer[] {
+  get servers(): readonly RaftServer[] {
     return this.cluster.servers;
   }
 
   /** Only while there is a leader. */
-  get leader(): SimServer {
+  get leader(): RaftServer {
     return this.cluster.leader!;
   }
 
-  followers(leader: SimServer = this.leader): SimServer[] {
+  followers(leader: RaftServer = this.leader): RaftServer[] {
     return this.servers.filter((server) => server !== leader);
   }
 
@@ -92,7 +86,7 @@ export class Scenario {
   }
 
   /** Sends a write to one server, with the value as its idempotency key. */
-  write(at: SimServer, value: string, key = 'ext-1'): Promise<WriteResult> {
+  write(at: RaftServer, value: string, key = 'ext-1'): Promise<WriteResult> {
     const idempotencyKey = { client: 'scenario', key: value };
     if (!this.#values.has(value)) this.cluster.values.invoked(value);
     this.#values.add(value);
@@ -108,7 +102,7 @@ export class Scenario {
       );
   }
 
-  async writeAndWait(at: SimServer, value: string, key?: string): Promise<WriteResult> {
+  async writeAndWait(at: RaftServer, value: string, key?: string): Promise<WriteResult> {
     return this.waitFor(this.write(at, value, key));
   }
 
@@ -122,7 +116,7 @@ export class Scenario {
   }
 
   async read(
-    at: SimServer,
+    at: RaftServer,
     mode: 'default' | 'consistent' | 'stale',
     node = 'ext-1',
   ): Promise<string | null> {
@@ -139,7 +133,7 @@ export class Scenario {
   }
 
   /** Partitions the servers. Clients still reach all of them. */
-  split(...groups: readonly (readonly SimServer[])[]): void {
+  split(...groups: readonly (readonly RaftServer[])[]): void {
     for (const group of groups) {
       for (const other of groups) {
         if (group === other) continue;
@@ -149,7 +143,7 @@ export class Scenario {
   }
 
   /** Cuts the link in this direction. */
-  cut(from: SimServer, to: SimServer): void {
+  cut(from: RaftServer, to: RaftServer): void {
     this.cluster.network.cut(from.host.site, to.host.site);
   }
 
@@ -159,15 +153,15 @@ export class Scenario {
 
   /** Number of events with this value. */
   countOf(value: string): number {
-    return this.cluster.referenceLog.events.filter(({ To }) => To === value).length;
+    return this.cluster.system.referenceLog.events.filter(({ To }) => To === value).length;
   }
 
   offsetOf(value: string): number | undefined {
-    return this.cluster.referenceLog.events.find(({ To }) => To === value)?.Offset;
+    return this.cluster.system.referenceLog.events.find(({ To }) => To === value)?.Offset;
   }
 
   /** Whether the entry with this value is on the disk of the server, committed or not. */
-  hasEntry(server: SimServer, value: string): boolean {
+  hasEntry(server: RaftServer, value: string): boolean {
     const { storage } = server.consensus!;
     const entries = storage.slice(storage.firstIndex(), storage.lastIndex() + 1, Number.MAX_SAFE_INTEGER);
     return Array.isArray(entries) && entries.some(({ data }) => Buffer.from(data).includes(value));

@@ -7,6 +7,8 @@ import { Scenario } from './scenario.ts';
 
 /** Two election timeouts: an isolated leader steps down within this time. */
 const stepDownMs = 4_000;
+/** A server without a leader holds a request for this time. */
+const holdMs = 7_000;
 
 test.each([
   ['gets the missing entries', {}],
@@ -138,7 +140,7 @@ test.each([3, 2])(
     const otherSide = scenario.servers.filter((server) => !leaderSide.includes(server));
     const [large, small] = withLeader === 3 ? [leaderSide, otherSide] : [otherSide, leaderSide];
     scenario.split(leaderSide, otherSide);
-    const tail = withLeader === 2 ? scenario.write(old, 'tail') : null;
+    const tail = withLeader === 2 ? scenario.write(old, 'stray') : null;
     await scenario.until(
       () => large.some((server) => server.isLeader) && !small.some((server) => server.isLeader),
     );
@@ -148,20 +150,22 @@ test.each([3, 2])(
     expect(await scenario.writeAndWait(leader, 'large')).toMatchObject({ index: expect.any(Number) });
     // The smaller side rejects writes and consistent reads within a bounded time, and answers stale reads.
     const fromMs = scenario.cluster.clock.nowMs();
-    expect(await scenario.writeAndWait(small[0]!, 'small')).toMatchObject({ failed: expect.any(String) });
+    expect(await scenario.writeAndWait(small[0]!, 'small')).toEqual({
+      failed: withLeader === 3 ? 'OUTCOME_UNKNOWN' : expect.any(String),
+    });
     expect(await scenario.writeAndWait(small[0]!, 'small')).toEqual({ failed: 'NO_LEADER' });
     expect(await scenario.read(small[0]!, 'consistent')).toBe('NO_LEADER');
-    expect(scenario.cluster.clock.nowMs() - fromMs).toBeLessThan(3 * stepDownMs);
+    expect(scenario.cluster.clock.nowMs() - fromMs).toBeLessThan(3 * holdMs + 1_000);
     expect(await scenario.read(small[0]!, 'stale')).toBe(null);
     expect(await scenario.read(leader, 'consistent')).toBe('large');
     if (tail !== null) expect(await scenario.waitFor(tail)).toMatchObject({ failed: 'OUTCOME_UNKNOWN' });
     await scenario.converge();
     expect(scenario.leader).toBe(leader);
     if (withLeader === 3) expect(leader.consensus!.raftNode.softState.term).toBe(term);
-    expect(scenario.servers.some((server) => scenario.hasEntry(server, 'tail'))).toBe(false);
-    expect([scenario.countOf('large'), scenario.countOf('small'), scenario.countOf('tail')]).toEqual([
-      1, 0, 0,
-    ]);
+    expect(scenario.servers.some((server) => scenario.hasEntry(server, 'stray'))).toBe(false);
+    expect([scenario.countOf('large'), scenario.countOf('stray')]).toEqual([1, 0]);
+    // TCP may deliver the forwarded write after the partition, and only the old leader can then commit it.
+    expect(scenario.countOf('small')).toBeLessThanOrEqual(withLeader === 3 ? 1 : 0);
   },
 );
 

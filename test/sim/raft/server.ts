@@ -1,105 +1,48 @@
 /**
- * One simulated server: the real `Server` on a simulated host, with simulated gossip and RPC.
+ * A server of the whole system whose Raft node the checkers watch. Its Raft messages are lost, duplicated,
+ * reordered and shortened, although they travel over TCP: Raft must tolerate that.
  */
-
-import { type ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
-import { unpackMessage } from '../../../proto/raft/encoding.ts';
-import type { Entry, RaftMessage, ServerId } from '../../../proto/raft/raft.ts';
-import type { Endpoint } from '../../../proto/runtime/host.ts';
-import type { Logger } from '../../../proto/runtime/logger.ts';
-import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
-import type { ServerTags } from '../../../server/gossip-view.ts';
+import type { Membership, RaftMessage, ServerId } from '../../../proto/raft/raft.ts';
 import type { Consensus } from '../../../server/raft/consensus/consensus.ts';
-import {
-  Server,
-  type ServerConfig,
-  type ServerTransport,
-  type TransportHost,
-} from '../../../server/server.ts';
-import type { Applied, Fsm } from '../../../server/state/fsm/fsm.ts';
+import type { WatchedServer } from '../checkers/raft.ts';
 import type { SimHost } from '../machine/host.ts';
 import type { VirtualProcess } from '../machine/process.ts';
 import type { SeededRandom } from '../machine/random.ts';
-import type { FakeGossip, FakeGossipView, FakeMember } from './network/fake-gossip.ts';
-import { PeerRpc } from './network/peer-rpc.ts';
-import type { RpcClient, RpcNetwork } from './network/rpc-network.ts';
+import type { SystemHost } from '../system/host.ts';
+import type { RaftCluster } from './cluster.ts';
+import { type ConsensusHook, consensusHooks } from './consensus-hook.ts';
 
-export const rpcPort = 8300;
-
-/** Callbacks for the checkers. */
-export interface ServerWatch {
-  /** Before the message is sent. */
-  sending(server: SimServer, message: RaftMessage): void;
-  /** After the message was handled. */
-  received(server: SimServer, message: RaftMessage): void;
-  applied(server: SimServer, entry: Entry, applied: Applied, fsm: Fsm): void;
-  softState(server: SimServer, consensus: Consensus): void;
-  /** After log, snapshot and events were read from disk, before anything else. */
-  opened(server: SimServer, consensus: Consensus): void;
-}
-
-export interface SimServerPorts {
+export class RaftServer {
+  readonly agent: SystemHost;
   readonly host: SimHost;
-  readonly rpcNetwork: RpcNetwork;
-  readonly gossip: FakeGossip;
-  readonly random: SeededRandom;
-  readonly config: ServerConfig;
-  readonly watch: ServerWatch;
-  readonly logger: Logger;
-  /** Messages of one batch are sent separately, so they may be reordered. */
-  readonly splitBatches: boolean;
-  /**
-   * Share of the append messages that are sent with fewer entries or none. Followers must work with every
-   * correct leader, not only with ours, which always sends as much as possible.
-   */
-  readonly shortAppendShare: number;
-  /** Duration of one turn of the event loop. */
-  readonly turnMs: number;
-  /** The server ended by itself, because of a disk error or a bug. */
-  onHalt(server: SimServer, error: Error): void;
-}
-
-interface Running {
-  readonly process: VirtualProcess;
-  readonly view: FakeGossipView;
-  /** Null until the data directory is open. */
-  server: Server | null;
-}
-
-export class SimServer implements FakeMember {
-  readonly id: ServerId;
-  readonly host: SimHost;
-  readonly server: ServerTags;
-  readonly #ports: SimServerPorts;
-  #running: Running | null = null;
+  /** '' until the server has joined a cluster for the first time. */
+  id: ServerId = '';
+  /** Null while the server is down or in no cluster. */
+  consensus: Consensus | null = null;
   /** Called before each message is sent; may end the process. */
   onSend: (() => void) | null = null;
-  /**
-   * State of the last process when it ended: applied index, and first event that it had; null when events
-   * were missing.
-   */
-  endOfLastProcess: { readonly applied: number; readonly first: number } | null = null;
   /** The current process has left the cluster. It joins again after a restart. */
   isLeaving = false;
+  readonly #cluster: RaftCluster;
+  readonly #random: SeededRandom;
+  /** The applied index and the first event of the last process at its end; null if events were missing. */
+  #lastEnd: { readonly applied: number; readonly first: number } | null = null;
 
-  constructor(id: ServerId, ports: SimServerPorts) {
-    this.id = id;
-    this.host = ports.host;
-    this.server = { rpc: { host: ports.host.site, port: rpcPort }, expect: ports.config.expect };
-    this.#ports = ports;
+  constructor(cluster: RaftCluster, agent: SystemHost) {
+    this.agent = agent;
+    this.host = agent.host;
+    this.#cluster = cluster;
+    this.#random = cluster.random.fork(`messages of ${agent.name}`);
+    agent.programs = [];
+    agent.onStart = (process) => {
+      this.isLeaving = false;
+      consensusHooks.set(process, this.#hook(process));
+      this.host.onEnd(() => this.#noteEnd());
+    };
   }
 
   get name(): string {
     return this.host.name;
-  }
-
-  /** Null until the server has joined a cluster. */
-  get consensus(): Consensus | null {
-    return this.host.up ? (this.#running?.server?.consensus ?? null) : null;
-  }
-
-  get view(): FakeGossipView | null {
-    return this.host.up ? (this.#running?.view ?? null) : null;
   }
 
   get isLeader(): boolean {
@@ -107,147 +50,141 @@ export class SimServer implements FakeMember {
   }
 
   start(): void {
-    const { host, gossip } = this.#ports;
-    const process = host.boot();
-    this.isLeaving = false;
-    const running: Running = { process, view: gossip.listen(this), server: null };
-    this.#running = running;
-    host.onEnd(() => this.#recordEnd(running));
-    this.#run(running).catch((error: unknown) => this.#halt(process, error));
+    this.agent.start();
   }
 
-  /** Leaves the cluster; resolves when the server was removed. */
-  async leave(): Promise<void> {
-    this.isLeaving = true;
-    await this.#running?.server?.leave();
-  }
-
-  async #run(running: Running): Promise<void> {
-    const { host, random, config, watch, logger, turnMs } = this.#ports;
-    const { process, view } = running;
-    const own = random.fork(`process ${host.starts}`);
-    const disk = host.disk.ofProcess();
-    const folder = await DataFolder.open('data', {
-      disk,
-      random: own,
-      clock: process,
-      nodeId: this.id,
-    });
-    let opened = false;
-    const server = new Server({
-      config,
-      disk,
-      folder,
-      clock: process,
-      random: own,
-      gossip: view,
-      logger,
-      transport: (transportHost) => this.#transport(process, transportHost),
-      defer: (run) => void process.after(turnMs, run),
-      onHalt: (error) => this.#halt(process, error),
-      onApplied: (entry, applied, fsm) => {
-        if (process.stopped) return;
-        if (!opened) noteOpened();
-        watch.applied(this, entry, applied, fsm);
-      },
-    });
-    const noteOpened = () => {
-      opened = true;
-      if (server.consensus !== null) watch.opened(this, server.consensus);
+  #hook(process: VirtualProcess): ConsensusHook {
+    const cluster = this.#cluster;
+    const { turnMs, consensus: limits } = cluster.configuration;
+    return async (ports, open) => {
+      // Leases must hold whatever the connections say, so most processes take every silence for a lost
+      // connection.
+      const distrustsConnections = this.#random.chance(0.7);
+      const consensus = await open(
+        {
+          ...ports,
+          ...(distrustsConnections && { isDisconnected: () => true }),
+          defer: (run) => void process.after(turnMs, run),
+          send: (to, given) => {
+            const messages = given.map((message) => this.#maybeShorten(message));
+            for (const message of messages) {
+              if (process.stopped) return;
+              cluster.raft.sending(watched, message);
+              this.onSend?.();
+            }
+            // TCP would deliver them when the link is repaired.
+            if (!process.stopped && !this.#isCutOffFrom(to)) ports.send(to, messages);
+          },
+          onApplied: (entry, applied, fsm) => {
+            if (process.stopped) return;
+            cluster.raft.applied(watched, entry);
+            cluster.applied(this, entry, applied, fsm);
+            ports.onApplied?.(entry, applied, fsm);
+          },
+        },
+        limits,
+      );
+      const watched = new WatchedProcess(ports.id, consensus);
+      if (!process.stopped) this.#watch(process, consensus, watched);
+      return consensus;
     };
-    running.server = server;
-    server.onCluster((consensus) => {
-      if (process.stopped) return;
-      if (!opened) noteOpened();
-      consensus.raftNode.onSoftState(() => {
-        if (!process.stopped) watch.softState(this, consensus);
-      });
-      watch.softState(this, consensus);
+  }
+
+  #watch(process: VirtualProcess, consensus: Consensus, watched: WatchedProcess): void {
+    const cluster = this.#cluster;
+    const { raftNode } = consensus;
+    this.id = watched.id;
+    this.consensus = consensus;
+    this.#checkDisk(consensus);
+    cluster.raft.opened(watched);
+    raftNode.onSoftState(({ role, term }) => {
+      if (process.stopped || role !== 'leader') return;
+      cluster.note(`${this.name} is leader in term ${term}`);
+      cluster.raft.elected(watched);
     });
-    await server.start();
-  }
-
-  #watched(process: VirtualProcess, handlers: TransportHost['handlers']): TransportHost['handlers'] {
-    const { messages } = handlers;
-    const receive: (typeof messages)['raft.messages'] = (params, peer) => {
-      messages['raft.messages'](params, peer);
-      if (process.stopped || this.consensus === null) return;
-      for (const message of params.messages) this.#ports.watch.received(this, unpackMessage(message));
+    const receive = raftNode.receive.bind(raftNode);
+    const read = (messages: readonly RaftMessage[]) => {
+      receive(messages);
+      if (!process.stopped) for (const message of messages) cluster.raft.received(watched, message);
     };
-    return { ...handlers, messages: { ...messages, 'raft.messages': receive } };
+    raftNode.receive = (messages) => {
+      const sender = cluster.servers.find(({ id }) => id === messages[0]?.from);
+      if (sender === undefined) return;
+      for (const batch of cluster.configuration.splitBatches ? messages.map((each) => [each]) : [messages])
+        cluster.network.sendUnreliably(sender.host.site, this.host.site, () =>
+          process.deliver(() => read(batch)),
+        );
+    };
   }
 
-  #maybeShorten(message: RaftMessage, random: SeededRandom): RaftMessage {
-    const { shortAppendShare } = this.#ports;
-    if (message.type !== 'append' || shortAppendShare === 0 || !random.chance(shortAppendShare))
+  #isCutOffFrom(id: ServerId): boolean {
+    const other = this.#cluster.servers.find((server) => server.id === id);
+    return other !== undefined && !this.#cluster.network.reaches(this.host.site, other.host.site);
+  }
+
+  #maybeShorten(message: RaftMessage): RaftMessage {
+    const random = this.#random;
+    if (message.type !== 'append' || !random.chance(this.#cluster.configuration.shortAppendShare))
       return message;
     const { entries } = message;
     return { ...message, entries: entries.slice(0, random.chance(0.5) ? 0 : random.int(0, entries.length)) };
   }
 
-  #recordEnd({ server }: Running): void {
-    const consensus = server?.consensus ?? null;
-    this.endOfLastProcess =
+  #noteEnd(): void {
+    const { consensus } = this;
+    this.consensus = null;
+    this.#lastEnd =
       consensus?.events.missing === null
         ? { applied: consensus.fsm.state.index, first: consensus.events.first }
         : null;
   }
 
-  #halt(process: VirtualProcess, error: unknown): void {
-    if (process.stopped) return;
-    this.#ports.onHalt(this, error instanceof Error ? error : new Error(messageOf(error)));
-  }
-
-  #transport(process: VirtualProcess, { handlers, identity }: TransportHost): ServerTransport {
-    const { host, rpcNetwork, watch, splitBatches } = this.#ports;
-    const random = this.#ports.random.fork(`messages of process ${host.starts}`);
-    const client: RpcClient = { host, site: host.site, process, peer: identity };
-    const addresses = new Map<ServerId, Endpoint>();
-    const rpcs = new Map<ServerId, PeerRpc>();
-    // Leases must hold whatever the connections say, so most processes take every silence for a lost
-    // connection.
-    const reportsDisconnects = random.fork('disconnects').chance(0.7);
-    let close = () => {};
-    const send = (to: ServerId, given: readonly RaftMessage[]) => {
-      const address = addresses.get(to);
-      const messages = given.map((message) => this.#maybeShorten(message, random));
-      for (const message of messages) {
-        if (process.stopped) return;
-        watch.sending(this, message);
-        this.onSend?.();
-        if (address !== undefined && splitBatches)
-          rpcNetwork.sendRaftMessages(client, address, to, [message]);
-      }
-      if (!process.stopped && address !== undefined && !splitBatches)
-        rpcNetwork.sendRaftMessages(client, address, to, messages);
-    };
-    return {
-      peerConnections: {
-        isConnected: () => !reportsDisconnects,
-        setAddress: (id, address) => void addresses.set(id, address),
-        forget: (id) => void addresses.delete(id),
-        send,
-        rpc: (to) => {
-          const known = rpcs.get(to);
-          if (known !== undefined) return known;
-          const nowhere = { host: 'nowhere', port: 0 };
-          const rpc = new PeerRpc(rpcNetwork, client, () => addresses.get(to) ?? nowhere);
-          rpcs.set(to, rpc);
-          return rpc;
-        },
-      },
-      start: async () => {
-        close = rpcNetwork.listen({ ...client, handlers: this.#watched(process, handlers) });
-        return this.server.rpc;
-      },
-      agents: () => [],
-      announceCluster() {},
-      stop: async () => close(),
-    };
+  /** The simulated disks never change synced data, so damage that a server finds is a fault of the program. */
+  #checkDisk({ storage, events, snapshots }: Consensus): void {
+    const { violations } = this.#cluster;
+    const found = [storage.damage, ...events.damage, ...snapshots.damage].find((damage) => damage !== null);
+    violations.check(
+      found === undefined,
+      'sound disk',
+      () => `${this.name} found damage: ${JSON.stringify(found)}`,
+    );
+    // Events may be missing only if a snapshot of another server has replaced them.
+    const { missing } = events;
+    const last = this.#lastEnd;
+    if (missing === null || last === null) return;
+    violations.check(
+      missing.to < last.first || (storage.snapshot()?.index ?? 0) > last.applied,
+      'sound disk',
+      () => `${this.name} had all events from ${last.first} on and now misses ${JSON.stringify(missing)}`,
+    );
   }
 }
 
-/** Whether a server may end with this error after an injected disk error. */
-export function isDiskFault(error: unknown): error is ExpectedError {
-  return isExpected(error, 'CANNOT_WRITE') || isExpected(error, 'DISK_DAMAGED');
+/** One process of a server, for the Raft checker. */
+class WatchedProcess implements WatchedServer {
+  readonly id: string;
+  readonly log: Consensus['storage'];
+  readonly #raftNode: Consensus['raftNode'];
+
+  constructor(id: string, { storage, raftNode }: Consensus) {
+    this.id = id;
+    this.log = storage;
+    this.#raftNode = raftNode;
+  }
+
+  get role(): string {
+    return this.#raftNode.softState.role;
+  }
+
+  get term(): number {
+    return this.#raftNode.softState.term;
+  }
+
+  get commit(): number {
+    return this.#raftNode.status().commit;
+  }
+
+  get membership(): Membership {
+    return this.#raftNode.status().membership;
+  }
 }

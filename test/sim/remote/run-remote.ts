@@ -78,14 +78,10 @@ export async function runRemoteSeed({ seed, minutes }: RemoteRunOptions): Promis
   system.note(
     `failed_after is ${failedAfterMs / 1_000} s, and the hosts connect ${isDirect ? 'directly' : 'through the proxy'}`,
   );
-  const onRejection = (error: unknown) => system.noteBug('unhandled rejection', error);
-  process.on('unhandledRejection', onRejection);
-  try {
+  return system.recordBugs(async () => {
     await cluster.start();
-    return await new RemoteRun(cluster, failedAfterMs, isDirect).run(minutes * 60_000);
-  } finally {
-    process.off('unhandledRejection', onRejection);
-  }
+    return new RemoteRun(cluster, failedAfterMs, isDirect).run(minutes * 60_000);
+  });
 }
 
 export function repeatRemoteRun({ seed, minutes }: RemoteRunOptions): string {

@@ -13,7 +13,7 @@ import { SubscriberChecker } from '../checkers/subscriber.ts';
 import { Violations } from '../checkers/violations.ts';
 import { VirtualClock } from '../machine/clock.ts';
 import type { FirewallRule } from '../machine/firewall.ts';
-import { SimHost } from '../machine/host.ts';
+import { type HostOptions, SimHost } from '../machine/host.ts';
 import { perfectLink, VirtualNetwork } from '../machine/network.ts';
 import { SeededRandom } from '../machine/random.ts';
 import { VirtualTcp } from '../machine/tcp.ts';
@@ -30,6 +30,8 @@ export interface WholeSystemOptions {
   readonly agents: number;
   /** Replaces settings on all hosts. */
   readonly settings?: Partial<AgentConfig>;
+  /** Chooses the clock and the disk of each host. Default: exact clocks and equal disks. */
+  readonly hardware?: (random: SeededRandom) => Pick<HostOptions, 'clockRate' | 'diskFactor'>;
 }
 
 interface Configs {
@@ -57,6 +59,8 @@ export class WholeSystem {
   readonly violations = new Violations();
   readonly referenceLog: ReferenceLog = new ReferenceLog(this.violations);
   readonly hosts: SystemHost[] = [];
+  /** All addresses that were given out, also to hosts without an agent. */
+  readonly sites: string[] = [];
   readonly subscribers: readonly SubscriberChecker[];
   /** What happened, in order, as text. */
   readonly timeline: string[] = [];
@@ -67,24 +71,26 @@ export class WholeSystem {
   onEnd = (host: SystemHost, error: Error | null): void =>
     this.noteBug(`the agent of ${host.name} ended`, error);
   readonly #configs: Configs;
-  #sites = 0;
+  readonly #hardware: WholeSystemOptions['hardware'];
   #numbers = 0;
 
-  private constructor(seed: number | string, configs: Configs) {
+  private constructor({ seed, hardware }: WholeSystemOptions, configs: Configs) {
     this.random = new SeededRandom(seed);
     this.network = new VirtualNetwork(this.clock, this.random.fork('network'), perfectLink);
     this.receivers = new SimReceivers(this.random.fork('receivers'), this.notifications);
     this.tcp = new VirtualTcp(this);
     this.#configs = configs;
+    this.#hardware = hardware;
     this.subscribers = Array.from(
       { length: subscribersCount },
       (_, n) => new SubscriberChecker(this.violations, this.referenceLog, `subscriber ${n + 1}`),
     );
   }
 
-  static async create({ seed, servers, agents, settings }: WholeSystemOptions): Promise<WholeSystem> {
+  static async create(options: WholeSystemOptions): Promise<WholeSystem> {
+    const { servers, agents, settings } = options;
     const join = Array.from({ length: servers }, (_, n) => siteOf(n + 1));
-    const system = new WholeSystem(seed, {
+    const system = new WholeSystem(options, {
       server: {
         ...(await configOf({ server: true, bootstrapExpect: servers, join })),
         notify: notifyConfigOf(notifySettings),
@@ -121,7 +127,7 @@ export class WholeSystem {
    */
   newHost(name: string, isServer: boolean): SystemHost {
     return new SystemHost({
-      host: new SimHost(this, { name, site: this.newSite() }),
+      host: this.newMachine(name),
       clock: this.clock,
       network: this.network,
       tcp: this.tcp,
@@ -136,9 +142,14 @@ export class WholeSystem {
     });
   }
 
+  /** A host with a new address, and without an agent. */
+  newMachine(name: string): SimHost {
+    return new SimHost(this, { name, site: this.newSite(), ...this.#hardware?.(this.random) });
+  }
+
   start(): void {
     for (const host of this.hosts) host.start();
-    for (const subscriber of this.subscribers) void this.#subscribe(subscriber);
+    for (const subscriber of this.subscribers) void this.subscribe(subscriber, this.hosts);
     this.truth.start();
   }
 
@@ -167,8 +178,8 @@ export class WholeSystem {
   }
 
   newSite(): string {
-    this.#sites += 1;
-    return siteOf(this.#sites);
+    this.sites.push(siteOf(this.sites.length + 1));
+    return this.sites.at(-1)!;
   }
 
   /** Makes names of new hosts and programs unique. */
@@ -181,18 +192,29 @@ export class WholeSystem {
     this.violations.add('bug', `${where}: ${error instanceof Error ? error.stack : String(error)}`);
   }
 
+  /** Runs a simulation, and notes each unhandled rejection meanwhile as a bug. */
+  async recordBugs<Result>(run: () => Promise<Result>): Promise<Result> {
+    const note = (error: unknown) => this.noteBug('unhandled rejection', error);
+    process.on('unhandledRejection', note);
+    try {
+      return await run();
+    } finally {
+      process.off('unhandledRejection', note);
+    }
+  }
+
   note(text: string): void {
     this.timeline.push(`${(this.clock.nowMs() / 1_000).toFixed(3)} s  ${text}`);
   }
 
-  /** Reads from a random host, as through a load balancer. */
-  #subscribe(subscriber: SubscriberChecker): Promise<void> {
+  /** Reads from one of these hosts at random, as through a load balancer. */
+  subscribe(subscriber: SubscriberChecker, hosts: readonly SystemHost[]): Promise<void> {
     const random = this.random.fork(subscriber.name);
     return subscribe({
       clock: this.clock,
       random,
       source: () => {
-        const ready = this.hosts.filter(({ up, api }) => up && api !== null);
+        const ready = hosts.filter(({ up, api }) => up && api !== null);
         if (ready.length === 0) return null;
         const { host, api, apiEnd } = random.pick(ready);
         const abort = new AbortController();

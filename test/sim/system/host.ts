@@ -72,6 +72,8 @@ export class SystemHost {
   configure = (config: AgentConfig): AgentConfig => config;
   /** The gossip keys at the next start, in base64. */
   keys: readonly string[] = [];
+  /** Called with each new process, before the agent runs in it. */
+  onStart: (process: VirtualProcess) => void = () => {};
   /** Replaces ports of the server at the next start. */
   serverPorts: (process: VirtualProcess) => Partial<ServerHostPorts> = () => ({});
   /** Replaces ports of the agent at the next start. */
@@ -151,6 +153,7 @@ export class SystemHost {
     this.#agent = null;
     // With a full disk it may not get far enough to return, and with a slow disk it returns seconds later.
     if (!this.host.disk.isFull && this.host.disk.slowFlushMs === 0) this.#returned();
+    this.onStart(process);
     void this.#run(process)
       .catch((error: Error) => error)
       .then((failure) => {

@@ -60,13 +60,7 @@ export async function runSystemSeed(options: SystemRunOptions): Promise<SystemRu
   const random = new SeededRandom(`size of ${options.seed}`);
   const { nodes = random.pick([3, 3, 4, 5]), agents = agentCount(random) } = options;
   const system = await WholeSystem.create({ seed: options.seed, servers: nodes, agents });
-  const onRejection = (error: unknown) => system.noteBug('unhandled rejection', error);
-  process.on('unhandledRejection', onRejection);
-  try {
-    return await new SystemRun(system, options).run();
-  } finally {
-    process.off('unhandledRejection', onRejection);
-  }
+  return system.recordBugs(() => new SystemRun(system, options).run());
 }
 
 function agentCount(random: SeededRandom): number {

@@ -2,7 +2,7 @@
 import type { FaultTools } from './faults.ts';
 
 export function injectAgentFault({ cluster, random, later }: FaultTools): string | null {
-  const victim = random.pick(cluster.agents);
+  const victim = random.pick(cluster.system.clients);
   const { host } = victim;
   if (!host.up) return null;
   const end = (how: 'kill' | 'all' | 'some' | 'torn') => {

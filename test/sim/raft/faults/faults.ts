@@ -5,29 +5,31 @@
 
 import type { CrashKind } from '../../machine/disk.ts';
 import type { SeededRandom } from '../../machine/random.ts';
-import type { ServerCluster } from '../cluster.ts';
+import type { RaftCluster } from '../cluster.ts';
 import { type FaultClass, randomLinkQuality } from '../configuration.ts';
-import type { SimServer } from '../server.ts';
+import type { RaftServer } from '../server.ts';
 import { injectAgentFault } from './agents.ts';
 import { injectMembershipFault } from './membership.ts';
 import { injectNetworkFault, isolatePausedLeader } from './network.ts';
 
 export interface FaultTools {
-  readonly cluster: ServerCluster;
+  readonly cluster: RaftCluster;
   readonly random: SeededRandom;
   /** Runs the callback after a random time in this range, unless the safety phase has ended. */
   later(fromMs: number, toMs: number, run: () => void): void;
 }
 
 export class Faults {
-  readonly #cluster: ServerCluster;
+  readonly #cluster: RaftCluster;
   readonly #random: SeededRandom;
   readonly #tools: FaultTools;
   /** Number of faults by class. */
   readonly injected = new Map<FaultClass, number>();
+  /** They remove the rules of the firewall. */
+  readonly #repairs: (() => void)[] = [];
   #over = false;
 
-  constructor(cluster: ServerCluster) {
+  constructor(cluster: RaftCluster) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork('faults');
     this.#tools = {
@@ -60,9 +62,10 @@ export class Faults {
   }
 
   /** Ends all faults and injects no more. Servers in `except` stay killed or paused. */
-  heal(except: readonly SimServer[]): void {
+  heal(except: readonly RaftServer[]): void {
     this.#over = true;
     const cluster = this.#cluster;
+    for (const repair of this.#repairs) repair();
     cluster.network.heal();
     cluster.network.linkQuality = randomLinkQuality(this.#random, 0.05);
     for (const server of cluster.servers) {
@@ -77,7 +80,7 @@ export class Faults {
       if (server.isLeaving) server.host.kill();
       if (!server.host.up) server.start();
     }
-    for (const agent of cluster.agents) {
+    for (const agent of cluster.system.clients) {
       agent.host.disk.slowMs = 0;
       agent.host.disk.release();
       agent.host.resume();
@@ -108,7 +111,7 @@ export class Faults {
       case 'snapshot':
         return this.#takeSnapshots();
       case 'gossip':
-        return this.#reportFalseFailure();
+        return this.#blockGossip();
       case 'agents':
         return injectAgentFault(this.#tools);
     }
@@ -126,7 +129,7 @@ export class Faults {
     return `${victims.map(({ name }) => name).join(' ')} ${how === 'kill' ? 'killed' : `lost power (${how})`}`;
   }
 
-  #end(victim: SimServer, how: CrashKind | 'kill'): void {
+  #end(victim: RaftServer, how: CrashKind | 'kill'): void {
     victim.onSend = null;
     victim.host.disk.onOperation = null;
     if (how === 'kill') victim.host.kill();
@@ -218,24 +221,23 @@ export class Faults {
     return `snapshots on ${takers.map(({ name }) => name).join(' ')}`;
   }
 
-  /** Gossip reports a failure of a healthy member. */
-  #reportFalseFailure(): string | null {
-    const cluster = this.#cluster;
-    const observer = this.#random.chance(0.7) ? cluster.leader : this.#runningServer();
-    if (observer?.view == null) return null;
-    const victim = this.#random.pick([...cluster.agents, ...cluster.servers]);
-    if (victim === observer) return null;
-    observer.view.markFailed(victim.name);
-    return `${observer.name} wrongly believes that ${victim.name} has failed`;
+  /** The other members suspect a healthy host, and may declare it failed. */
+  #blockGossip(): string {
+    const { system } = this.#cluster;
+    const victim = this.#random.pick(system.hosts);
+    const repair = system.split([victim], { traffic: ['gossip-udp', 'gossip-tcp'] });
+    this.#repairs.push(repair);
+    this.#tools.later(3_000, 15_000, repair);
+    return `the gossip of ${victim.name} is blocked`;
   }
 
-  #upServer(): SimServer | undefined {
+  #upServer(): RaftServer | undefined {
     const up = this.#cluster.servers.filter(({ host }) => host.up);
     if (up.length === 0) return undefined;
     return this.#random.chance(0.3) ? (this.#cluster.leader ?? up[0]) : this.#random.pick(up);
   }
 
-  #runningServer(): SimServer | undefined {
+  #runningServer(): RaftServer | undefined {
     const running = this.#cluster.servers.filter(({ host }) => host.running);
     if (running.length === 0) return undefined;
     const { leader } = this.#cluster;

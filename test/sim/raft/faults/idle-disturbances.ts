@@ -8,9 +8,9 @@ import type { Rpc } from '../../../../proto/rpc/rpc.ts';
 import { majority } from '../../../../server/raft/core/quorum.ts';
 import type { SeededRandom } from '../../machine/random.ts';
 import { readValue, registration } from '../client.ts';
-import type { ServerCluster } from '../cluster.ts';
+import type { RaftCluster } from '../cluster.ts';
 import { hasConverged, notConverged } from '../convergence.ts';
-import type { SimServer } from '../server.ts';
+import type { RaftServer } from '../server.ts';
 
 /** Maximum time until the cluster has converged again. */
 const convergeMsMax = 30_000;
@@ -22,20 +22,20 @@ const readTimeoutMs = 5_000;
 const key = 'ext-0';
 
 export async function disturbIdleCluster(
-  cluster: ServerCluster,
-  present: readonly SimServer[],
+  cluster: RaftCluster,
+  present: readonly RaftServer[],
 ): Promise<void> {
   await new IdleDisturbances(cluster, present).run();
 }
 
 class IdleDisturbances {
-  readonly #cluster: ServerCluster;
-  readonly #present: readonly SimServer[];
+  readonly #cluster: RaftCluster;
+  readonly #present: readonly RaftServer[];
   readonly #random: SeededRandom;
-  readonly #clients = new Map<SimServer, Rpc>();
+  readonly #clients = new Map<RaftServer, Rpc>();
   #writes = 0;
 
-  constructor(cluster: ServerCluster, present: readonly SimServer[]) {
+  constructor(cluster: RaftCluster, present: readonly RaftServer[]) {
     this.#cluster = cluster;
     this.#present = present;
     this.#random = cluster.random.fork('idle disturbances');
@@ -192,26 +192,26 @@ class IdleDisturbances {
   }
 
   /** There is always one when the cluster has converged. */
-  get #leader(): SimServer {
+  get #leader(): RaftServer {
     return this.#cluster.leader!;
   }
 
-  #others(server: SimServer): SimServer[] {
+  #others(server: RaftServer): RaftServer[] {
     return this.#cluster.servers.filter((other) => other !== server);
   }
 
-  #blockMessagesTo(server: SimServer, others: readonly SimServer[]): void {
+  #blockMessagesTo(server: RaftServer, others: readonly RaftServer[]): void {
     for (const { host } of others) this.#cluster.network.cut(host.site, server.host.site);
   }
 
   /** Whether the running servers have a majority without this one. */
-  #haveMajority(without: SimServer, leader = this.#leader): boolean {
+  #haveMajority(without: RaftServer, leader = this.#leader): boolean {
     const { voters } = leader.consensus!.raftNode.status().membership;
     const voting = this.#present.filter((server) => server !== without && voters.includes(server.id));
     return voting.length >= majority(voters.length);
   }
 
-  async #write(server: SimServer): Promise<void> {
+  async #write(server: RaftServer): Promise<void> {
     const { history, values } = this.#cluster;
     this.#writes += 1;
     const value = `idle-${this.#writes}`;
@@ -241,13 +241,13 @@ class IdleDisturbances {
   }
 
   /** Repeats the read until it is answered, since leadership may be changing. */
-  async #read(server: SimServer, mode: 'default' | 'consistent'): Promise<void> {
+  async #read(server: RaftServer, mode: 'default' | 'consistent'): Promise<void> {
     while (!(await this.#readOnce(server, mode))) {
       await new Promise<void>((resolve) => this.#cluster.clock.after(pollMs, resolve));
     }
   }
 
-  async #readOnce(server: SimServer, mode: 'default' | 'consistent'): Promise<boolean> {
+  async #readOnce(server: RaftServer, mode: 'default' | 'consistent'): Promise<boolean> {
     const { history, values } = this.#cluster;
     const ticket = history.invoke(key, { kind: 'read', value: null });
     try {
@@ -263,7 +263,7 @@ class IdleDisturbances {
     }
   }
 
-  #clientOf(server: SimServer): Rpc {
+  #clientOf(server: RaftServer): Rpc {
     const known = this.#clients.get(server);
     if (known !== undefined) return known;
     const rpc = this.#cluster.clientOf(server);

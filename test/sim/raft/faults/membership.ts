@@ -3,7 +3,7 @@
  * other voters.
  */
 
-import type { SimServer } from '../server.ts';
+import type { RaftServer } from '../server.ts';
 import type { FaultTools } from './faults.ts';
 
 /** Maximum number of servers in a run. */
@@ -35,9 +35,7 @@ function transfer({ cluster, random }: FaultTools): string | null {
 
 function add({ cluster }: FaultTools): string | null {
   if (cluster.servers.length >= serversMax) return null;
-  const server = cluster.addServer(cluster.newName(), 0);
-  server.start();
-  return `${server.name} joins`;
+  return `${cluster.addServer().name} joins`;
 }
 
 /** A server leaves the cluster, stops, and joins again with its disk. */
@@ -62,7 +60,7 @@ function replaceServer({ cluster, random }: FaultTools): string | null {
     if (cluster.leader === undefined || membersOf(cluster.leader).includes(server.id)) return;
     cluster.note(`${server.name} was removed`);
     cluster.removeForever(server);
-    cluster.addServer(cluster.newName(), 0).start();
+    cluster.addServer();
   });
   return left ? `${server.name} leaves and is replaced` : null;
 }
@@ -107,11 +105,11 @@ function isolateNewVoters({ cluster, random, later }: FaultTools): string | null
   return `change of the voters to ${named}, which are cut off from the other servers: ${'refused' in result ? result.refused : `entry ${result.index}`}`;
 }
 
-function membersOf(leader: SimServer): string[] {
+function membersOf(leader: RaftServer): string[] {
   const { voters, learners } = leader.consensus!.raftNode.status().membership;
   return [...voters, ...learners];
 }
 
-function nameOf(servers: readonly SimServer[], id: string): string {
+function nameOf(servers: readonly RaftServer[], id: string): string {
   return servers.find((server) => server.id === id)?.name ?? id;
 }

@@ -2,7 +2,7 @@
  * Faults of the network: packet loss and delay, partitions, and a leader that is paused during a partition.
  */
 import { randomLinkQuality } from '../configuration.ts';
-import type { SimServer } from '../server.ts';
+import type { RaftServer } from '../server.ts';
 import type { FaultTools } from './faults.ts';
 
 export function injectNetworkFault(tools: FaultTools, name: 'linkQuality' | 'partition'): string | null {
@@ -25,7 +25,7 @@ function changeLinkQuality({ cluster, random, later }: FaultTools): string {
 function split({ cluster, random, later }: FaultTools): string {
   const { network, servers } = cluster;
   const groups: string[][] = Array.from({ length: random.int(2, 4) }, () => []);
-  for (const site of cluster.sites) random.pick(groups).push(site);
+  for (const site of cluster.system.sites) random.pick(groups).push(site);
   network.partition(groups);
   later(200, 12_000, () => network.heal());
   const named = groups.map((sites) => namesOn(servers, sites)).filter((names) => names !== '');
@@ -38,7 +38,7 @@ function isolate(tools: FaultTools): string {
   const { network, servers, leader } = cluster;
   const isolated = leader !== undefined && random.chance(0.7) ? leader : random.pick(servers);
   const fromAll = random.chance(0.5);
-  const others = fromAll ? cluster.sites : servers.map(({ host }) => host.site);
+  const others = fromAll ? cluster.system.sites : servers.map(({ host }) => host.site);
   for (const site of others) {
     if (site === isolated.host.site) continue;
     network.cut(site, isolated.host.site);
@@ -85,7 +85,7 @@ export function isolatePausedLeader(tools: FaultTools): string | null {
 }
 
 /** Sends this number of requests, one after the other. */
-function sendManyRequests({ cluster, random, later }: FaultTools, { host }: SimServer, count: number): void {
+function sendManyRequests({ cluster, random, later }: FaultTools, { host }: RaftServer, count: number): void {
   const next = (left: number) => {
     if (left === 0 || cluster.clients.length === 0) return;
     random.pick(cluster.clients).sendTo(host.site);
@@ -143,10 +143,10 @@ function flap(tools: FaultTools): string {
   return `messages to ${one.name} are blocked several times`;
 }
 
-function namesOf(servers: readonly SimServer[]): string {
+function namesOf(servers: readonly RaftServer[]): string {
   return servers.map(({ name }) => name).join(' ');
 }
 
-function namesOn(servers: readonly SimServer[], sites: readonly string[]): string {
+function namesOn(servers: readonly RaftServer[], sites: readonly string[]): string {
   return namesOf(servers.filter(({ host }) => sites.includes(host.site)));
 }
