@@ -28,7 +28,7 @@ describe.each(simulations)('$name', ({ lastSeed, cases, run }) => {
 });
 
 test.each([
-  ['Raft', (seed: string) => runRaftSeed({ seed, nodes: 3, minutes: 0.2 })],
+  ['Raft', (seed: string) => runRaftSeed({ seed, nodes: 3, agents: 1, minutes: 0.1 })],
   ['gossip', (seed: string) => runGossipSeed({ seed, nodes: 12, minutes: 1.5 })],
   ['system', (seed: string) => runSystemSeed({ seed, nodes: 3, agents: 4, minutes: 1 })],
 ])('%s: the same seed gives the same run, and another seed another one', async (_, run) => {

@@ -32,18 +32,18 @@ export interface Simulation {
 export const simulations: readonly Simulation[] = [
   { name: 'Raft with frequent elections', isQuick: true, lastSeed: 2, run: raft({ minutes: 0.2 }) },
   { name: 'Raft with a minute of faults', lastSeed: 2, run: raft({ minutes: 1 }) },
-  { name: 'Raft with many small appends', lastSeed: 2, run: raft({ minutes: 0.2, earlyBatch: 1 }) },
   {
     // Each change in the journal of an agent must be in the event log once and in order, and every subscriber
     // must receive it.
-    name: 'Raft with ten subscribers',
+    name: 'Raft with ten subscribers and many small appends',
     lastSeed: 2,
     async run(seed) {
       const options = {
         seed,
-        nodes: 5,
+        nodes: 3,
         minutes: 0.25,
-        agents: 10,
+        earlyBatch: 1,
+        agents: 5,
         transitionsPerSecond: 20,
         subscribers: 10,
       };

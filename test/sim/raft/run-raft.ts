@@ -1,8 +1,8 @@
 /**
- * One simulated run of Raft, in two phases. The safety phase injects faults of networks,
- * disks, clocks, hosts and operators under load, while the checkers look for violated rules. In the liveness
- * phase all faults end, and the cluster must converge within a bounded time: one leader, equal logs and
- * states, and no operation, journal record or event outstanding.
+ * One simulated run of Raft, in two phases. The safety phase injects faults of networks, disks, clocks, hosts
+ * and operators under load, while the checkers look for violated rules. In the liveness phase all faults end,
+ * and the cluster must converge within a bounded time: one leader, equal logs and states, and no operation,
+ * journal record or event outstanding.
  */
 import type { Violation } from '../checkers/violations.ts';
 import { RaftCluster } from './cluster.ts';
