@@ -226,6 +226,27 @@ test.each([
   expect(found).toEqual([]);
 });
 
+/** The files under test/ whose code matches. */
+function testsWith(pattern: RegExp): string[] {
+  return filesIn('test')
+    .filter((path) => path.endsWith('.ts') && path !== 'test/house.test.ts')
+    .filter((path) => pattern.test(withoutComments(readFileSync(join(root, path), 'utf8'))))
+    .sort();
+}
+
+test('tests have one HTTP server', () => {
+  expect(testsWith(/\bhttps?\.createServer\b|^import [^;]*\bcreateServer\b[^;]*'node:https?';/m)).toEqual([
+    // This benchmark measures what Node.js can do without any other code.
+    'test/bench/changes/bare-server.ts',
+    // This module is loaded into the agent that a benchmark measures.
+    'test/bench/sweep/probe.ts',
+    'test/http/server.ts',
+    // These two start a service as another process, from one line of code.
+    'test/interop/nomad.release.test.ts',
+    'test/interop/programs/consul-lock.ts',
+  ]);
+});
+
 function importsOf(from: string, text: string, pattern: RegExp): Import[] {
   return [...withoutComments(text).matchAll(pattern)].map((match) => {
     const target = match[1] ?? '';

@@ -4,15 +4,13 @@
  */
 
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import type { HealthEvent } from '../proto/schema/event.ts';
 import { program, type TestAgent, TestFleet } from './e2e/agents.ts';
+import { serve } from './http/serve.ts';
 
 test('a subscriber hears once and in order of a failed script check, a failed URL check and a killed agent', async () => {
   const fleet = await TestFleet.create();
@@ -62,10 +60,8 @@ checks:
 
 /** A web site that answers every request with `status`. */
 async function startShop(): Promise<{ readonly url: string; status: number }> {
-  const server = createServer((_, response) => response.writeHead(shop.status).end());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  const shop = { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`, status: 200 };
+  const { url } = await serve(() => ({ status: shop.status }));
+  const shop = { url: `${url}/`, status: 200 };
   return shop;
 }
 

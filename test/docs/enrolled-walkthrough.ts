@@ -19,12 +19,11 @@
  *
  * Blocks that install packages, set up a host or use other units of systemd are left to `npm run test:hosts`.
  */
-import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
 import { expect } from 'vitest';
 import type { Role } from '../../proto/enrollment/join-token.ts';
 import { type EnrolledHost, EnrolledHosts } from '../e2e/enrolled-hosts.ts';
+import { HttpServer } from '../http/server.ts';
 import { freePort } from '../ports.ts';
 import { Walkthrough } from './walkthrough.ts';
 
@@ -72,7 +71,7 @@ export class EnrolledWalkthrough extends Walkthrough {
     /\b(npm|docker|podman|apt|apt-get|dnf|usermod|journalctl|ssh) |\brollcall (init|enroll)\b(?! --(meta|allow|config) )|systemctl (?!(start|stop|restart|reload) rollcall(\s|$))/;
   readonly host: EnrolledHost;
   /** Receives the requests of the `systemctl` script, because the agent is a child of the test. */
-  readonly #serviceManager: Server;
+  readonly #serviceManager: Promise<HttpServer>;
 
   constructor(host: EnrolledHost, managerPort: number, replacements: Replacements) {
     const paths = pathsOf(host.home);
@@ -96,18 +95,18 @@ export class EnrolledWalkthrough extends Walkthrough {
     };
     for (const [name, script] of Object.entries(scripts))
       this.save(`bin/${name}`, `#!/usr/bin/env bash\n${script}\n`, 0o755);
-    this.#serviceManager = createServer((request, response) => {
-      this.systemctl(request.url!.slice(1)).then(
-        () => response.end(),
-        (error) => response.writeHead(500).end(`${error}\n${host.log()}`),
-      );
-    }).listen(managerPort, '127.0.0.1');
+    this.#serviceManager = new HttpServer(({ url }) =>
+      this.systemctl(url.slice(1)).then(
+        () => ({}),
+        (error) => ({ status: 500, body: `${error}\n${host.log()}` }),
+      ),
+    ).listen({ port: managerPort });
   }
 
   /** Does what `systemctl ACTION rollcall` does, and returns when the agent has stopped or answers. */
   async systemctl(action: string): Promise<void> {
     const { host } = this;
-    if (!this.#serviceManager.listening) await once(this.#serviceManager, 'listening');
+    await this.#serviceManager;
     if (action === 'reload') expect(await host.runInProcess('reload')).toMatch(/^0 /);
     if (action === 'stop' || action === 'restart') await host.agent?.stop();
     if (action === 'start' || action === 'restart') {
@@ -118,7 +117,7 @@ export class EnrolledWalkthrough extends Walkthrough {
 
   override stop(): void {
     super.stop();
-    this.#serviceManager.close();
+    void this.#serviceManager.then(({ close }) => close());
   }
 }
 

@@ -1,26 +1,24 @@
 /** `rollcall apply --test` on a server, a client agent and a remote host. The tests build on each other. */
-import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { serveForFile } from '../http/serve.ts';
 import { freePort } from '../ports.ts';
 import { EnrolledHosts } from './enrolled-hosts.ts';
 
 const hosts = new EnrolledHosts();
 const [server, web, till] = [await hosts.add('s1'), await hosts.add('web-1'), await hosts.add('till-1')];
-const [remotePort, websitePort] = [await freePort(), await freePort()];
-const http = `http://127.0.0.1:${websitePort}`;
+const remotePort = await freePort();
+const {
+  url: http,
+  requests,
+  paths,
+} = await serveForFile(({ url, headers }) => ({
+  status: url === '/locked' ? 403 : 200,
+  body: headers.authorization,
+}));
 const patiently = { timeout: 30_000, interval: 250 };
-const requests: string[] = [];
-const website = createServer(({ url = '', headers }, response) => {
-  requests.push(url);
-  response.writeHead(url === '/locked' ? 403 : 200).end(headers.authorization);
-});
-afterAll(async () => {
-  website.close();
-  await hosts.stop();
-});
+afterAll(() => hosts.stop());
 
 function apply(definitions: object, ...options: string[]): Promise<string> {
   const path = join(server.home, 'fleet.json');
@@ -31,7 +29,6 @@ const check = (id: string, keys: object) => ({ id, interval: '1h', ...keys });
 const tryChecks = (...fleet_checks: object[]) => apply({ fleet_checks }, '--test');
 
 test('the hosts are set up', async () => {
-  await once(website.listen(websitePort, '127.0.0.1'), 'listening');
   await server.runInProcess('init', ...server.flags, '--allow', 'programs');
   const remote = `ports: {remote: ${remotePort}}\naddresses: {remote: 127.0.0.1}\nremote: {advertise_url: "http://127.0.0.1:${remotePort}"}`;
   writeFileSync(join(server.home, 'etc/remote.yaml'), remote);
@@ -55,7 +52,7 @@ test('each host runs a fleet check once, a target has its number of agents, and 
   expect(output).toMatch(
     /^0 .*target shop\/home\n {2}(s1|web-1): passing\nfleet check beat: nothing to run/s,
   );
-  expect(requests.sort()).toEqual(['/fleet', '/fleet', '/fleet', '/target']);
+  expect(paths().sort()).toEqual(['/fleet', '/fleet', '/fleet', '/target']);
   expect(await server.runInProcess('export')).not.toContain('shop');
   await expect
     .poll(server.log)

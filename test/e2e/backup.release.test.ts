@@ -1,11 +1,9 @@
 /** Variants of the restore in `backup-and-restore.test.ts` that need many starts of servers. */
 
-import { once } from 'node:events';
 import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
+import { serve } from '../http/serve.ts';
 import { program } from './agents.ts';
 import { call, expectWorking, positionOf, restoreOn, startCluster } from './backup-cluster.ts';
 import type { EnrolledHost } from './enrolled-hosts.ts';
@@ -144,11 +142,8 @@ test('an interrupted restore keeps the server from starting until the restore is
 });
 
 test('a restored server notifies the applied receivers, and no client or log has their secrets', async () => {
-  const paths: string[] = [];
-  const site = createServer((request, response) => response.end(String(paths.push(request.url!))));
-  await once(site.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void site.close());
-  const url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/SECRET`;
+  const site = await serve();
+  const url = `${site.url}/SECRET`;
   const { hosts, s1, addClient, file } = await startCluster();
   const [urlFile, rules] = [`${s1.home}/url`, `${s1.home}/rules.json`];
   writeFileSync(urlFile, `${url}-file`);
@@ -167,13 +162,15 @@ test('a restored server notifies the applied receivers, and no client or log has
   await s1.agent!.kill();
   rmSync(urlFile);
   const s9 = await hosts.add('s9');
-  paths.length = 0;
+  site.requests.length = 0;
   const output = await restoreOn(s9, file, '--allow-outside-writes');
   await expectWorking(web, s9);
   const denied = [await web.run('export'), await web.run('notify', 'test', 'plain')];
   for (const text of denied) expect(text).toMatch(/^1 /);
   await web.agent!.kill();
-  await expect.poll(() => [...new Set(paths)].sort()).toEqual(['/SECRET', '/SECRET-file', '/SECRET-ping']);
+  await expect
+    .poll(() => [...new Set(site.paths())].sort())
+    .toEqual(['/SECRET', '/SECRET-file', '/SECRET-ping']);
   const shown = [
     output,
     ...denied,

@@ -1,9 +1,6 @@
 /** A webhook that records the notifications that it accepts, for tests and benchmarks with real servers. */
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { json } from 'node:stream/consumers';
 import type { toJson } from '../../server/notify/deliver/receivers/common/notification-json.ts';
+import { HttpServer } from '../http/server.ts';
 
 export type Received = ReturnType<typeof toJson>;
 
@@ -16,23 +13,15 @@ export class CountingWebhook {
   accepts: (notification: Received) => boolean = () => true;
   /** Runs before the answer is sent. */
   onAccepted: (notification: Received) => void | Promise<void> = () => {};
-  readonly #server = createServer((request, response) => {
-    void json(request).then(
-      async (body) => response.writeHead(await this.#receive(body as Received)).end(),
-      // The sender was killed.
-      () => response.destroy(),
-    );
-  });
+  readonly #server = new HttpServer(async ({ body }) => ({ status: await this.#receive(JSON.parse(body)) }));
 
   /** Returns its URL. */
   async start(): Promise<string> {
-    await once(this.#server.listen(0, '127.0.0.1'), 'listening');
-    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/`;
+    return `${(await this.#server.listen()).url}/`;
   }
 
   stop(): void {
     this.#server.close();
-    this.#server.closeAllConnections();
   }
 
   /** The kinds of notifications that a receiver got for each check, such as `firing resolved`. */

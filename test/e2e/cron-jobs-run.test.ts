@@ -5,7 +5,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { fakeAgent, type Reply, type Request } from '../agent/cli/harness.ts';
+import { fakeAgent } from '../agent/cli/harness.ts';
+import type { Reply, Request } from '../http/server.ts';
 import { program } from './agents.ts';
 
 const secret = '5ec2e712-7a42-4c1b-9e55-0b6f3a2d7c10';

@@ -1,10 +1,9 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
+import { serve } from '../http/serve.ts';
 import { freePorts, program, until } from './agents.ts';
 
 /** Records the URLs of all scripts that the main thread has loaded, when the process exits. */
@@ -19,23 +18,20 @@ const recorder = `
     require('node:fs').writeFileSync(__dirname + '/scripts.' + process.pid, urls.join('\\n'));
   });`;
 
-const target = createServer((_request, response) => response.end('well'));
 let folder = '';
 let agent: ManagedProcess | undefined;
 
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'rollcall-lean-'));
-  await new Promise<void>((resolve) => target.listen(0, '127.0.0.1', resolve));
 });
 
 afterEach(async () => {
   await agent?.kill();
-  target.close();
   await rm(folder, { recursive: true, force: true });
 });
 
 test('a client agent does not load the large libraries that only other commands and servers need', async () => {
-  const { port } = target.address() as AddressInfo;
+  const { port } = await serve(() => ({ body: 'well' }));
   const ports = await freePorts();
   const checks = [
     { name: 'web', http: `http://127.0.0.1:${port}/`, interval: '1s' },

@@ -1,13 +1,12 @@
 /** What the commands load decides their time. See "Time of a command" in CONTRIBUTING.md. */
 import { readFileSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { serveForFile } from '../http/serve.ts';
 
 /**
  * Records the scripts that the process has loaded, and the tag that V8 compares before it accepts compiled
@@ -26,7 +25,7 @@ const recorder = `
   });`;
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-const agent = createServer((_request, response) => response.writeHead(500).end('no leader'));
+const { port } = await serveForFile(() => ({ status: 500, body: 'no leader' }));
 let folder = '';
 
 /** Lays out the launcher script as the packages do. */
@@ -38,18 +37,15 @@ beforeAll(async () => {
   await symlink(join(root, 'dist'), join(folder, 'dist'));
   await symlink('bin/rollcall', join(folder, 'rollcall'));
   await writeFile(join(folder, 'recorder.cjs'), recorder);
-  await new Promise<void>((resolve) => agent.listen(0, '127.0.0.1', resolve));
 });
 
 afterAll(async () => {
-  agent.close();
   await rm(folder, { recursive: true, force: true });
 });
 
 test.each(['members', 'problems', 'checks'])(
   '%s loads little code, and only the modules of Node.js that it needs',
   async (name) => {
-    const { port } = agent.address() as AddressInfo;
     const env = { NODE_OPTIONS: `--require ${folder}/recorder.cjs` };
     const { stderr } = await execa({
       env,

@@ -1,9 +1,7 @@
 /** Remote hosts enroll through the remote port of a real server. The tests build on each other. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
 import { existsSync, statSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import { type AddressInfo, connect } from 'node:net';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { validityOf } from '../../agent/link/enrollment/renewal.ts';
@@ -16,6 +14,7 @@ import { handshake } from '../../proto/rpc/handshake/handshake.ts';
 import { tlsNetwork } from '../../proto/rpc/tls.ts';
 import { hostClock } from '../../proto/runtime/host-clock.ts';
 import { documentedBlock } from '../hosts/documents.ts';
+import { serveForFile } from '../http/serve.ts';
 import { libfaketime } from '../peers.ts';
 import { SeededRandom } from '../sim/machine/random.ts';
 import { freePorts } from './agents.ts';
@@ -29,15 +28,15 @@ const url = `http://127.0.0.1:${remotePort}`;
 const patiently = { timeout: 30_000, interval: 250 };
 
 /** An HTTP proxy that wants the password `s3cret`. */
-const proxy = createServer().on('connect', ({ headers }, socket) => {
+const proxy = await serveForFile();
+proxy.listener.on('connect', ({ headers }, socket) => {
   socket.on('error', () => {});
   if (headers['proxy-authorization'] !== `Basic ${btoa('ada:s3cret')}`)
     return void socket.end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n');
   const upstream = connect(remotePort, '127.0.0.1', () => socket.write('HTTP/1.1 200 OK\r\n\r\n'));
   socket.pipe(upstream.on('error', () => socket.destroy())).pipe(socket);
 });
-const proxyWith = (password: string) =>
-  `http://ada:${password}@127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+const proxyWith = (password: string) => `http://ada:${password}@${proxy.address}`;
 
 async function remoteToken(...options: string[]): Promise<string> {
   return /rollcall1-\S+/.exec(
@@ -69,13 +68,9 @@ async function startServer(): Promise<void> {
 }
 
 beforeAll(async () => {
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
   await server.runInProcess('init', ...server.flags);
 });
-afterAll(async () => {
-  proxy.close();
-  await hosts.stop();
-});
+afterAll(() => hosts.stop());
 
 test('a join token for remote hosts needs a server with a URL', async () => {
   await startServer();

@@ -11,10 +11,10 @@ const timeout = 60_000;
 
 describeWithNamespace('the actions of the web page', ['chromium'], () => {
   const requested: string[] = [];
-  const agent = useIsolatedAgent(({ headers, url = '' }, response) => {
+  const agent = useIsolatedAgent(({ headers, url }) => {
     requested.push(url);
     const isRefused = url.startsWith('/secret') && headers.authorization !== login;
-    response.writeHead(url === '/rejects' ? 400 : isRefused ? 401 : 200).end();
+    return { status: url === '/rejects' ? 400 : isRefused ? 401 : 200 };
   });
   const api: Api = async (method, path, body) => {
     if (path.startsWith('/counts/')) return requested.filter((url) => url === path).length;

@@ -21,9 +21,9 @@ describeWithNamespace('editing on the web page', ['chromium'], () => {
   let page: Page;
   const errors: string[] = [];
   const statusByPath: Record<string, number> = { '/beat': 200, '/rejects': 400 };
-  const agent = useIsolatedAgent(({ headers, url = '' }, response) =>
-    response.writeHead(statusByPath[url] ?? (headers.authorization === login ? 200 : 401)).end(),
-  );
+  const agent = useIsolatedAgent(({ headers, url }) => ({
+    status: statusByPath[url] ?? (headers.authorization === login ? 200 : 401),
+  }));
 
   const asAdmin = (...words: string[]) =>
     rollcall([...words, '--http-addr', agent.url, '--token', managementToken]);

@@ -1,14 +1,13 @@
 /** The web page in a real browser. Screenshots are written to `.rollcall/screenshots/`. */
 
-import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
-import { createServer, request } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { ApiProblemList } from '../../agent/api/http/notify/problems-schemas.ts';
 import { rollcall } from '../agent/cli/harness.ts';
+import { forward } from '../http/forward.ts';
+import { serve } from '../http/serve.ts';
 import { describeWithPeers } from '../peers.ts';
 import { type TestAgent, TestFleet } from './agents.ts';
 import { launchChromium } from './chromium.ts';
@@ -263,17 +262,14 @@ describeWithPeers('the web page', ['chromium'], () => {
 
   test('the links of a notification work below the path of a proxy, with a host name and without TLS', async () => {
     const outside: string[] = [];
-    const proxy = createServer((incoming, response) => {
-      const { url = '', method, headers } = incoming;
-      if (!url.startsWith('/rollcall/') && url !== '/favicon.ico') outside.push(url);
-      const forwarded = request(agent.url + url.replace(/^\/rollcall/, ''), { method, headers }, (answer) =>
-        answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
-      );
-      incoming.pipe(forwarded).on('error', () => response.destroy());
+    const proxy = await serve({
+      raw: (incoming, response) => {
+        const { url = '' } = incoming;
+        if (!url.startsWith('/rollcall/') && url !== '/favicon.ico') outside.push(url);
+        forward(agent.url + url.replace(/^\/rollcall/, ''), incoming, response);
+      },
     });
-    await once(proxy.listen(0, '127.0.0.1'), 'listening');
-    onTestFinished(() => proxy.close().closeAllConnections());
-    const pageUrl = `http://mon.test:${(proxy.address() as AddressInfo).port}/rollcall/`;
+    const pageUrl = `http://mon.test:${proxy.port}/rollcall/`;
     const file = join(fleet.folder, 'proxied.yaml');
     const message = join(fleet.folder, 'message.json');
     await writeFile(
@@ -413,15 +409,13 @@ notify: {page_url: "${pageUrl}", receivers: [{name: ops, type: exec, args: [tee,
   - {id: c, disk: /, interval: 1s}`,
     );
     const agent = await fleet.start('measured', ['--dev', '--config', file]);
-    const busy = createServer((_, response) => response.writeHead(429).end()).listen(0, '127.0.0.1');
-    onTestFinished(() => void busy.close());
-    await once(busy, 'listening');
+    const busy = await serve(() => ({ status: 429 }));
     const applied = join(fleet.folder, 'applied.yaml');
     await writeFile(
       applied,
       `cron_jobs: [{name: backup, every: 2h, grace: 10m}]
 targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1s}]},
-  {name: busy, checks: [{id: home, http: "http://127.0.0.1:${(busy.address() as AddressInfo).port}", interval: 1s}]}]`,
+  {name: busy, checks: [{id: home, http: "${busy.url}", interval: 1s}]}]`,
     );
     await fleet.until(
       'the file is applied',

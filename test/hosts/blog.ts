@@ -3,7 +3,7 @@
  * internet.
  */
 import { appendFile } from 'node:fs/promises';
-import { createServer } from 'node:https';
+import { HttpServer } from '../http/server.ts';
 import { run } from './commands.ts';
 import type { Host } from './host.ts';
 import type { Router } from './router.ts';
@@ -17,8 +17,9 @@ export async function serveBlog(router: Router, hosts: readonly Host[]): Promise
   const certificate = keyAndCertificate.slice(keyAndCertificate.indexOf('-----BEGIN CERTIFICATE'));
   for (const host of hosts)
     await appendFile(`${host.disk}/etc/ssl/certs/ca-certificates.crt`, `${certificate}\n`);
-  const server = createServer({ key: keyAndCertificate, cert: certificate }, ({ url }, response) =>
-    response.writeHead(url === '/missing' ? 404 : 200).end('a blog'),
-  );
+  const server = new HttpServer(({ url }) => ({ status: url === '/missing' ? 404 : 200, body: 'a blog' }), {
+    key: keyAndCertificate,
+    cert: certificate,
+  });
   await router.listen(server, 443);
 }

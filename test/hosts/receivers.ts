@@ -1,9 +1,8 @@
 /**
  * The two ways in which people and programs hear of failures: a webhook, and a subscriber of the event log.
  */
-import { createServer } from 'node:http';
-import { json } from 'node:stream/consumers';
 import type { HealthEvent } from '../../proto/schema/event.ts';
+import { HttpServer } from '../http/server.ts';
 import { documentedBlock } from './documents.ts';
 import type { Host } from './host.ts';
 import type { Router } from './router.ts';
@@ -30,12 +29,11 @@ export class Webhook {
    * agents start.
    */
   async start(router: Router, servers: readonly Host[]): Promise<void> {
-    const server = createServer(async (request, response) => {
-      const { Kind, Title, Text, Alerts } = (await json(request)) as Notification;
+    const server = new HttpServer(({ body }) => {
+      const { Kind, Title, Text, Alerts } = JSON.parse(body) as Notification;
       const subjects = Alerts.map(({ Node, Check }) => `${Node} ${Check}`.trim()).join(', ');
       this.heard.push(`${Kind} ${subjects || Title}`);
       this.texts.push(`${Text}\n${Title}`);
-      response.end();
     });
     await router.listen(server, 80);
     // Without routes, as in the README, the receiver gets what rollcall notifies by default.

@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import type { Server } from 'node:net';
+import type { HttpServer } from '../http/server.ts';
 import { run } from './commands.ts';
 
 /** Each network is a /24 in which the router has the address that ends in `.1`. */
@@ -185,7 +185,7 @@ export class Router {
   }
 
   /** Makes a server of this process listen on a port of `internetAddress`. */
-  async listen(server: Server, port: number): Promise<void> {
+  async listen({ listener }: HttpServer, port: number): Promise<void> {
     // Node.js cannot open a socket in another namespace, but it can use one that a child process has opened
     // there.
     const script = `const server = net.createServer().listen(${port}, '${internetAddress}', () =>
@@ -193,7 +193,7 @@ export class Router {
     const [program, ...args] = this.inside([process.execPath, '--eval', script]);
     const child = spawn(program!, args, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     const [[, socket]] = await Promise.all([once(child, 'message'), once(child, 'exit')]);
-    await once(server.listen(socket).unref(), 'listening');
+    await once(listener.listen(socket).unref(), 'listening');
   }
 }
 

@@ -2,12 +2,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../e2e/agents.ts';
+import { HttpServer } from '../http/server.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { freePort } from '../ports.ts';
 import { alert, firing, resolved, send } from '../server/notify/deliver/receivers/notifications.ts';
@@ -63,24 +62,16 @@ class Peer {
 
 describeWithPeers('Alertmanager', [program], () => {
   const notified: Notified[] = [];
-  const people = createServer((request, response) => {
-    let text = '';
-    request.setEncoding('utf8').on('data', (part) => {
-      text += part;
-    });
-    request.on('end', () => {
-      const { alerts } = JSON.parse(text) as { alerts: Omit<Notified, 'peer'>[] };
-      notified.push(...alerts.map((one) => ({ ...one, peer: request.url ?? '' })));
-      response.end();
-    });
+  const people = new HttpServer(({ url, body }) => {
+    const { alerts } = JSON.parse(body) as { alerts: Omit<Notified, 'peer'>[] };
+    notified.push(...alerts.map((one) => ({ ...one, peer: url })));
   });
   let folder = '';
   let peers: Peer[] = [];
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'rollcall-alertmanager-'));
-    await new Promise<void>((resolve) => people.listen(0, '127.0.0.1', resolve));
-    const { port } = people.address() as AddressInfo;
+    const { port } = await people.listen();
     for (const name of ['one', 'two']) {
       const route = {
         receiver: 'people',

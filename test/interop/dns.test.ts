@@ -1,12 +1,11 @@
 /** DNS answers as dig and HAProxy read them. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type TestAgent, TestFleet, until } from '../e2e/agents.ts';
+import { serve } from '../http/serve.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 import { freePort } from '../ports.ts';
 
@@ -103,16 +102,11 @@ describeWithPeers('HAProxy', ['haproxy'], () => {
   /** An HTTP service that answers with its name; `/health` depends on `healthy`. */
   async function startBackend(name: string) {
     const backend = { name, port: 0, healthy: true };
-    const http: Server = createServer((request, response) => {
-      response.statusCode = request.url === '/health' && !backend.healthy ? 503 : 200;
-      response.end(name);
-    });
-    await new Promise<void>((resolve) => http.listen(0, '127.0.0.1', resolve));
-    onTestFinished(() => {
-      http.closeAllConnections();
-      http.close();
-    });
-    backend.port = (http.address() as AddressInfo).port;
+    const http = await serve(({ url }) => ({
+      status: url === '/health' && !backend.healthy ? 503 : 200,
+      body: name,
+    }));
+    backend.port = http.port;
     return backend;
   }
 

@@ -1,10 +1,9 @@
 /** Traefik takes its routes from the catalog, in which a remote host claims the route of another service. */
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type EnrolledHost, EnrolledHosts } from '../e2e/enrolled-hosts.ts';
+import { serve } from '../http/serve.ts';
 import { describeWithPeers } from '../peers.ts';
 import { freePort } from '../ports.ts';
 import { PeerProcess, tryFetch } from './programs/peer-process.ts';
@@ -17,10 +16,7 @@ function configure(host: EnrolledHost, file: string, settings: object): void {
 
 /** Gives the host a service that answers each request with its name. */
 async function addService(host: EnrolledHost, name: string, tags: string[]): Promise<void> {
-  const port = await freePort();
-  const backend = createServer((_, response) => response.end(name));
-  await once(backend.listen(port, '127.0.0.1'), 'listening');
-  onTestFinished(() => void backend.close());
+  const { port } = await serve(() => ({ body: name }));
   configure(host, 'service.json', { services: [{ name, tags, address: '127.0.0.1', port }] });
 }
 

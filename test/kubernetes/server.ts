@@ -3,12 +3,11 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import { json } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, expect, vi } from 'vitest';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { run } from '../hosts/commands.ts';
 import { documentedCommand } from '../hosts/documents.ts';
+import { HttpServer } from '../http/server.ts';
 import { folder, guide, printPods, shell } from './kubectl.ts';
 
 const home = `${folder}/state/server`;
@@ -39,17 +38,16 @@ export class Server {
 
   /** Call it once, at the top of a file. The server starts before the first step. */
   constructor() {
-    const webhook = createServer(async (request, response) => {
-      const { Kind, Title, Text, Alerts } = (await json(request)) as Notification;
+    const webhook = new HttpServer(({ body }) => {
+      const { Kind, Title, Text, Alerts } = JSON.parse(body) as Notification;
       const subjects = Alerts.map(({ Node, Check }) => `${Node} ${Check}`.trim()).join(', ');
       // The server tells of its own absence after `kill`, if that has lasted long enough.
       const text = `${Title}\n${Text}`;
       if (subjects !== 'server') this.#told.push({ line: `${Kind} ${subjects || Title}`, text });
       console.log(text.replace(/^/gm, '    > '));
-      response.end();
     });
     beforeAll(async () => {
-      await once(webhook.listen(8080, '127.0.0.1'), 'listening');
+      await webhook.listen({ port: 8080 });
       await mkdir(`${home}/config`, { recursive: true });
       await writeFile(`${home}/config/settings.yaml`, settings);
       await shell(`dpkg --extract dist/package/rollcall_*.deb '${home}'`);

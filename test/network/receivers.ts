@@ -1,8 +1,7 @@
 /**
  * Two webhooks and the heartbeat service. Each has its own port, so that a firewall can block one of them.
  */
-import { createServer } from 'node:http';
-import { text } from 'node:stream/consumers';
+import { HttpServer } from '../http/server.ts';
 import type { Network } from './network.ts';
 import type { Report } from './report.ts';
 
@@ -28,26 +27,22 @@ export class Receivers {
 
   constructor(network: Network, report: Report) {
     for (const port of [receiverPorts.pager, receiverPorts.chat]) {
-      createServer(async (request, response) => {
-        const body = await text(request).catch(() => null);
-        response.end();
-        if (body === null) return;
+      void new HttpServer(({ body }) => {
         const notification: Notification = JSON.parse(body);
         const { Key, Receiver, Kind, Title, Text } = notification;
         if (this.notifications.some((earlier) => earlier.Key === Key)) return;
         const isKnownText = this.notifications.some((it) => it.Title === Title && it.Text === Text);
         this.notifications.push(notification);
         report.log(`${Receiver} gets ${Kind}: ${Title}\n${isKnownText ? '' : Text}`);
-      }).listen(port, network.testAddress);
+      }).listen({ host: network.testAddress, port });
     }
-    createServer((_, response) => {
+    void new HttpServer(() => {
       const gapMs = Date.now() - this.lastHeartbeatMs;
       if (this.lastHeartbeatMs > 0 && gapMs > 3 * heartbeatIntervalMs) {
         report.log(`heartbeat after a gap of ${Math.round(gapMs / 1_000)} s`);
       }
       this.lastHeartbeatMs = Date.now();
-      response.end();
-    }).listen(receiverPorts.heartbeat, network.testAddress);
+    }).listen({ host: network.testAddress, port: receiverPorts.heartbeat });
 
     const url = (name: keyof typeof receiverPorts) => `http://${network.testAddress}:${receiverPorts[name]}/`;
     this.config = {

@@ -1,30 +1,12 @@
 /** Runs command lines against a fake agent and records their output. */
 
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { onTestFinished } from 'vitest';
 import { answerChallenge } from '../../../agent/api/http/access/agent-proof.ts';
 import { withoutProgress } from '../../../agent/cli/output/progress.ts';
 import { run } from '../../../agent/cli/program.ts';
 import { type Display, type Io, OutputClosedError, plainDisplay } from '../../../agent/cli/terminal.ts';
 import type { AgentConfig } from '../../../agent/config/agent-config.ts';
-
-export interface Request {
-  readonly method: string;
-  readonly path: string;
-  readonly query: URLSearchParams;
-  readonly body: string;
-  readonly headers: IncomingMessage['headers'];
-}
-
-export interface Reply {
-  readonly status?: number;
-  readonly headers?: Record<string, string>;
-  /** Objects are sent as JSON. */
-  readonly body?: unknown;
-  /** Writes the body itself and decides when the response ends. */
-  readonly stream?: (response: ServerResponse) => void;
-}
+import { serve } from '../../http/serve.ts';
+import type { Reply, Request } from '../../http/server.ts';
 
 /**
  * Starts an HTTP server. Requests without a reply get status 404. With `recoveryToken` it proves to be the
@@ -35,39 +17,17 @@ export async function fakeAgent(
   recoveryToken?: () => string,
 ) {
   const requests: Request[] = [];
-  const server = createServer((incoming, response) => {
-    if (recoveryToken !== undefined && incoming.method === 'OPTIONS') {
+  const { address } = await serve((request, response) => {
+    if (recoveryToken !== undefined && request.method === 'OPTIONS') {
       const config = { enrollment: {}, aclTokens: { agentRecovery: recoveryToken() } } as AgentConfig;
-      answerChallenge(incoming, response, () => config);
-      return void response.end();
+      return void answerChallenge(response.req, response, () => config);
     }
-    let body = '';
-    incoming.on('data', (chunk) => {
-      body += chunk;
-    });
-    incoming.on('end', () => {
-      const url = new URL(incoming.url!, 'http://agent');
-      const request = {
-        method: incoming.method!,
-        path: url.pathname,
-        query: url.searchParams,
-        body,
-        headers: incoming.headers,
-      };
-      requests.push(request);
-      const reply = answer(request) ?? { status: 404 };
-      response.writeHead(reply.status ?? 200, reply.headers);
-      if (reply.stream) reply.stream(response);
-      else response.end(typeof reply.body === 'string' ? reply.body : JSON.stringify(reply.body ?? ''));
-    });
+    requests.push(request);
+    const reply = answer(request) ?? { status: 404 };
+    // Commands expect JSON in every response.
+    return { ...reply, body: reply.body ?? '""' };
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => {
-    server.closeAllConnections();
-    server.close();
-  });
-  const { port } = server.address() as AddressInfo;
-  return { address: `127.0.0.1:${port}`, requests };
+  return { address, requests };
 }
 
 /**

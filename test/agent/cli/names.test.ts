@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { ask, fakeAgent, type Reply, rollcall, similar } from './harness.ts';
+import type { Reply } from '../../http/server.ts';
+import { ask, fakeAgent, rollcall, similar } from './harness.ts';
 
 const shop = { Node: 'web-1', ServiceID: 'shop-1', ServiceName: 'shop' };
 const checks = {

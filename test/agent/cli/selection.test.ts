@@ -1,7 +1,7 @@
 /** Commands ask the servers for what they show: the responses do not grow with the catalog. */
-import { createServer, request } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { forward } from '../../http/forward.ts';
+import { serve } from '../../http/serve.ts';
 import { startApi } from '../api/http/harness.ts';
 import { rollcall } from './harness.ts';
 
@@ -10,17 +10,12 @@ async function bytesOf(line: string, nodes: number): Promise<number> {
   const api = await startApi();
   for (let n = 0; n < nodes; n++) api.server.flap(`web-${n}`, n === 1 ? 'critical' : 'passing');
   let bytes = 0;
-  const proxy = createServer(({ url = '', method }, response) => {
-    request(api.url(url), { method }, (answer) => {
-      answer.on('data', (chunk: Buffer) => {
-        bytes += chunk.length;
-      });
-      answer.pipe(response.writeHead(answer.statusCode!, answer.headers));
-    }).end();
+  const { address } = await serve({
+    raw: (incoming, response) =>
+      forward(api.url(incoming.url!), incoming, response).on('response', (answer) =>
+        answer.on('data', (chunk: Buffer) => (bytes += chunk.length)),
+      ),
   });
-  await new Promise<void>((resolve) => proxy.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => proxy.close().closeAllConnections());
-  const address = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
   await rollcall([...line.split(' '), '--http-addr', address]);
   return bytes;
 }

@@ -2,12 +2,10 @@
  * What the client agents of one process share: access to the host, and the service that their HTTP checks
  * ask.
  */
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
+import { HttpServer } from '../../http/server.ts';
 import type { CheckChange } from './messages.ts';
 
 /**
@@ -36,17 +34,18 @@ export class CheckedService {
 
   /** Resolves with its URL. */
   async listen(onChange: (change: CheckChange) => void): Promise<string> {
-    const server = createServer((request, response) => {
-      const node = request.url!.slice(1);
-      if (this.#failing.delete(node)) onChange({ node, check: 'http', status: 'passing' });
-      else if (Math.random() < this.failingShare) {
-        this.#failing.add(node);
-        onChange({ node, check: 'http', status: 'critical' });
-      }
-      response.statusCode = this.#failing.has(node) ? 503 : 200;
-      response.end();
+    const server = new HttpServer({
+      raw: (request, response) => {
+        const node = request.url!.slice(1);
+        if (this.#failing.delete(node)) onChange({ node, check: 'http', status: 'passing' });
+        else if (Math.random() < this.failingShare) {
+          this.#failing.add(node);
+          onChange({ node, check: 'http', status: 'critical' });
+        }
+        response.statusCode = this.#failing.has(node) ? 503 : 200;
+        response.end();
+      },
     });
-    await once(server.listen({ host: '127.0.0.1', port: 0, backlog: 4_096 }), 'listening');
-    return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+    return `${(await server.listen({ backlog: 4_096 })).url}/`;
   }
 }

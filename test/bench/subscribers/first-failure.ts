@@ -1,9 +1,7 @@
 /** The time from a check's first bad answer to the answer of a blocking query, in a cluster that is otherwise idle. */
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { request } from 'undici';
+import { HttpServer } from '../../http/server.ts';
 import { type Cluster, host, put } from '../consul/cluster.ts';
 import { median } from '../support/figures.ts';
 
@@ -15,13 +13,12 @@ export async function timeFirstFailures(cluster: Cluster, count: number): Promis
   const agent = cluster.clients[0]!;
   const names = Array.from({ length: serviceCount }, (_, number) => `watched-${number}`);
   const broken = new Map<string, { answeredMs?: number }>();
-  const server = createServer(({ url }, response) => {
-    const failure = broken.get(url!.slice(1));
+  const server = new HttpServer(({ url }) => {
+    const failure = broken.get(url.slice(1));
     if (failure) failure.answeredMs ??= performance.now();
-    response.writeHead(failure ? 500 : 200).end();
+    return { status: failure ? 500 : 200 };
   });
-  await once(server.listen(0, host), 'listening');
-  const { port } = server.address() as AddressInfo;
+  const { port } = await server.listen({ host });
 
   async function untilStatus(name: string, status: string): Promise<void> {
     for (let index = '0'; ;) {
@@ -50,6 +47,6 @@ export async function timeFirstFailures(cluster: Cluster, count: number): Promis
     broken.delete(name);
   }
   for (const name of names) await put(agent, `/v1/agent/service/deregister/${name}`, {});
-  server.close().closeAllConnections();
+  server.close();
   return median(timesMs);
 }

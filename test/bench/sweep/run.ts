@@ -14,14 +14,12 @@
  *     --keep FOLDER    keeps the filled servers there for the next run
  *     --profile FOLDER writes a CPU profile of the server for each operation, which makes the figures worse
  */
-
-import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../../proto/errors.ts';
+import { HttpServer } from '../../http/server.ts';
 import { machineLine, median } from '../support/figures.ts';
 import { extractPreviousRelease, install } from '../support/packages.ts';
 import { temporaryFolder } from '../support/program.ts';
@@ -144,12 +142,8 @@ function rowOf(
   ].join('');
 }
 
-await once(
-  createServer((_, response) => response.end('OK'))
-    .listen(webPort, '127.0.0.1')
-    .unref(),
-  'listening',
-);
+const website = await new HttpServer({ raw: (_, response) => response.end('OK') }).listen({ port: webPort });
+website.listener.unref();
 if (values.profile) mkdirSync(values.profile, { recursive: true });
 console.log(machineLine());
 const bySize: Server[][] = [];

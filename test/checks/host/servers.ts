@@ -2,11 +2,11 @@
 import dgram from 'node:dgram';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import http from 'node:http';
+import type http from 'node:http';
 import http2 from 'node:http2';
-import https from 'node:https';
 import net, { type AddressInfo } from 'node:net';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
+import { HttpServer } from '../../http/server.ts';
 
 export const tlsFile = (name: string) => new URL(`../../fixtures/tls/${name}`, import.meta.url).pathname;
 
@@ -51,11 +51,11 @@ export async function listening(server: net.Server): Promise<number> {
 }
 
 export function httpServer(handler: http.RequestListener): Promise<number> {
-  return listening(http.createServer(handler));
+  return listening(new HttpServer({ raw: handler }).listener);
 }
 
 export function httpsServer(name: CertificateName, handler: http.RequestListener): Promise<number> {
-  return listening(https.createServer(certificate(name), handler));
+  return listening(new HttpServer({ raw: handler }, certificate(name)).listener);
 }
 
 export function tcpServer(

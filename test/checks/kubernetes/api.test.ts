@@ -1,7 +1,6 @@
 /** The client of the Kubernetes API and its kubeconfig, over real TLS connections. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { RequestListener } from 'node:http';
-import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
@@ -10,6 +9,7 @@ import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { realCheckHost } from '../../../checks/host/real-check-host.ts';
 import { kubernetesCheck } from '../../../checks/types/kubernetes.ts';
+import { HttpServer } from '../../http/server.ts';
 import { certificate, closeServers, listening, trustTestCa } from '../host/servers.ts';
 import { context } from '../real-host.ts';
 import { frameAt, specOf } from './recording.ts';
@@ -41,9 +41,8 @@ const serveLists: RequestListener = ({ url, headers, socket }, response) => {
 };
 
 async function run(cluster: object, user: object, handler = serveLists, timeoutMs = 60_000) {
-  const port = await listening(
-    createServer({ ...certificate('good'), requestCert: true, rejectUnauthorized: false }, handler),
-  );
+  const tls = { ...certificate('good'), requestCert: true, rejectUnauthorized: false };
+  const port = await listening(new HttpServer({ raw: handler }, tls).listener);
   const folder = mkdtempSync(join(tmpdir(), 'rollcall-kubeconfig-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const config = stringify({

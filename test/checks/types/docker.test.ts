@@ -1,14 +1,13 @@
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import http from 'node:http';
 import os from 'node:os';
 import path from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../checks/host/network/http.ts';
 import { dockerCheck } from '../../../checks/types/docker.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { HttpServer } from '../../http/server.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';
 
@@ -23,34 +22,29 @@ function frame(stream: number, text: string): Buffer {
 }
 
 /** The three API calls of a check. The first argument of the program selects the behaviour. */
-const engine = http.createServer((request, response) => {
-  const chunks: Buffer[] = [];
-  request.on('data', (chunk) => chunks.push(chunk));
-  request.on('end', () => {
-    const body = chunks.length === 0 ? {} : JSON.parse(Buffer.concat(chunks).toString());
-    if (request.url === '/_ping') return void response.writeHead(200, { 'api-version': '1.41' }).end('OK');
-    const [, , , id, what] = request.url!.split('/');
-    const json = (status: number, value: object) =>
-      response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(value));
-    if (request.url!.startsWith('/v1.41/containers/')) {
-      if (id !== 'web') json(404, { message: `No such container: ${id}` });
-      else json(201, { Id: body.Cmd.join('-') });
-    } else if (what === 'start') {
-      if (id === 'hang') response.writeHead(200).flushHeaders();
-      else {
-        response.write(frame(1, 'out\n'));
-        response.end(frame(2, 'err | n=3\n'));
-      }
-    } else json(200, { Running: false, ExitCode: Number(id!.split('-')[1] ?? 0) });
+const engine = await new HttpServer(({ url, body }) => {
+  if (url === '/_ping') return { headers: { 'api-version': '1.41' }, body: 'OK' };
+  const [, , , id, what] = url.split('/');
+  const json = (status: number, value: object) => ({
+    status,
+    headers: { 'content-type': 'application/json' },
+    body: value,
   });
-});
+  if (url.startsWith('/v1.41/containers/'))
+    return id === 'web'
+      ? json(201, { Id: JSON.parse(body).Cmd.join('-') })
+      : json(404, { message: `No such container: ${id}` });
+  if (what !== 'start') return json(200, { Running: false, ExitCode: Number(id!.split('-')[1] ?? 0) });
+  return {
+    stream: (response) => {
+      if (id === 'hang') return response.flushHeaders();
+      response.write(frame(1, 'out\n'));
+      response.end(frame(2, 'err | n=3\n'));
+    },
+  };
+}).listen({ path: socketPath });
 
-beforeAll(async () => {
-  engine.listen(socketPath);
-  await once(engine, 'listening');
-});
 afterAll(() => {
-  engine.closeAllConnections();
   engine.close();
   rmSync(folder, { recursive: true });
 });

@@ -4,8 +4,8 @@
  */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import http from 'node:http';
-import https from 'node:https';
+import type http from 'node:http';
+import type https from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -21,6 +21,7 @@ import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { appliedRights } from '../../../proto/schema/applied-rights.ts';
 import { parseAppliedDefinition } from '../../../proto/schema/definitions/applied.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
+import { HttpServer } from '../../http/server.ts';
 import { define } from '../fakes.ts';
 import { issue, rsaKeys, type TestCertificate } from '../host/certificate-authority.ts';
 import { closeServers, listening, tcpServer } from '../host/servers.ts';
@@ -58,11 +59,8 @@ async function serve(
   options: https.ServerOptions = {},
   handler: http.RequestListener = (_request, response) => response.end(),
 ): Promise<string> {
-  const server = https.createServer(
-    { cert: chain.map(({ cert }) => cert).join(''), key: chain[0]!.key, ...options },
-    handler,
-  );
-  return `localhost:${await listening(server)}`;
+  const tls = { cert: chain.map(({ cert }) => cert).join(''), key: chain[0]!.key, ...options };
+  return `localhost:${await listening(new HttpServer({ raw: handler }, tls).listener)}`;
 }
 
 /** Runs a check that trusts the given authorities, and returns `status: output`. */
@@ -136,7 +134,7 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)(
 );
 
 test('a server that refuses the second connection passes', async () => {
-  const server = https.createServer(good).once('secureConnection', () => {
+  const server = new HttpServer(undefined, good).listener.once('secureConnection', () => {
     server.on('connection', (socket) => socket.destroy());
   });
   expect(await run({ tls: `localhost:${await listening(server)}` })).toMatch(ownCertificateCounts);
@@ -144,7 +142,7 @@ test('a server that refuses the second connection passes', async () => {
 
 test('the server sees only complete handshakes', async () => {
   const seen: string[] = [];
-  const server = https.createServer(good);
+  const server = new HttpServer(undefined, good).listener;
   server
     .on('secureConnection', () => seen.push('complete'))
     .on('tlsClientError', ({ message }) => seen.push(message));
@@ -156,7 +154,7 @@ test('the server sees only complete handshakes', async () => {
 });
 
 test('an SMTP session ends with QUIT', async () => {
-  const server = https.createServer(good);
+  const server = new HttpServer(undefined, good).listener;
   const lastText = once(server, 'secureConnection').then(([socket]) => once(socket, 'data'));
   const port = await tcpServer(async (socket) => {
     for (const reply of ['220 hello', '250 STARTTLS']) {
@@ -226,13 +224,13 @@ test.each([
     if (url === '/') response.writeHead(302, { Location: `${to}://${headers.host}/end` }).end();
     else response.end(`${headers.authorization ?? 'none'} ${headers.cookie ?? 'none'}`);
   };
-  const [plain, secure] = [http.createServer(handler), https.createServer(good, handler)];
+  const [plain, secure] = [new HttpServer({ raw: handler }), new HttpServer({ raw: handler }, good)];
   // One port serves both protocols, as a host does with its default ports. A TLS handshake begins with the
   // byte 22.
   const port = await tcpServer((socket) =>
     socket.once('data', (first: Buffer) => {
       socket.pause().unshift(first);
-      (first[0] === 22 ? secure : plain).emit('connection', socket);
+      (first[0] === 22 ? secure : plain).listener.emit('connection', socket);
       process.nextTick(() => socket.resume());
     }),
   );
@@ -294,7 +292,7 @@ test('only a target has the automatic warning, unless a tls check has the same h
 test('a website that is down, or has no TLS, says nothing about a certificate', async () => {
   const down = await serve([expiring], {}, (_request, response) => response.writeHead(404).end());
   expect(await runTarget({ http: `https://${down}` })).toMatch(/^critical: HTTP GET/);
-  const plain = `http://localhost:${await listening(http.createServer((_request, response) => response.end()))}`;
+  const plain = `http://localhost:${await listening(new HttpServer().listener)}`;
   for (const assert of [{}, { certificate_days: { warning: 0 } }])
     expect(await runTarget({ http: plain, assert })).toMatch(/^passing/);
 });

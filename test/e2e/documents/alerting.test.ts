@@ -2,40 +2,30 @@
  * Follows the tutorial and the guides about notifications, events and uptime. The tests share one cluster,
  * and run in order.
  */
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import { text } from 'node:stream/consumers';
 import { afterAll, expect, test } from 'vitest';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
+import { serveForFile } from '../../http/serve.ts';
 import { describeWithPeers } from '../../peers.ts';
 import { freePort } from '../../ports.ts';
 
-/** The path and the body of each request to ntfy, Slack and the service behind the heartbeat. */
-const requests: string[] = [];
-const outsideServices = createServer((request, response) => {
-  text(request).then(
-    (body) => {
-      requests.push(`${request.url} ${body}`);
-      // ntfy receives all messages at its root.
-      response.end(request.url === '/' ? '{"event": "message"}' : 'ok');
-    },
-    () => response.destroy(),
-  );
-});
+/** Stands in for ntfy, which receives all messages at its root, Slack and the service behind the heartbeat. */
+const {
+  url: outsideUrl,
+  requests,
+  bodies,
+} = await serveForFile(({ url }) => ({ body: url === '/' ? { event: 'message' } : 'ok' }));
 const expectRequest = (pattern: RegExp) =>
-  expect.poll(() => requests, { timeout: 90_000 }).toContainEqual(expect.stringMatching(pattern));
+  expect
+    .poll(() => requests.map(({ url, body }) => `${url} ${body}`), { timeout: 90_000 })
+    .toContainEqual(expect.stringMatching(pattern));
 
 describeWithPeers('guides to notifications, events and uptime', ['curl'], () => {
   const cluster = new GuideCluster();
   let server: EnrolledWalkthrough;
   let client: EnrolledWalkthrough;
-  let outsideUrl: string;
 
   // Not `beforeAll`, in which `expect.poll` is not available.
   test('a server and a client agent are set up', async () => {
-    const port = await freePort();
-    await once(outsideServices.listen(port, '127.0.0.1'), 'listening');
-    outsideUrl = `http://127.0.0.1:${port}`;
     const thisMonth = new Date().toLocaleDateString('sv', { timeZone: 'Europe/Berlin' }).slice(0, 7);
     const forBoth = { 8080: await freePort(), '2026-11': thisMonth };
     server = await cluster.init('server-1', {
@@ -49,10 +39,7 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
     client = await cluster.enroll('web-1', 'client', { ...forBoth, 'db-': 'web-' });
   });
 
-  afterAll(async () => {
-    outsideServices.close();
-    await cluster.stop();
-  });
+  afterAll(() => cluster.stop());
 
   /**
    * Replaces the configuration of the shop on the client, and waits until the servers know the status of its
@@ -70,7 +57,7 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
 
   test('the tutorial sends an alert, its acknowledgement and the recovery to the phone', async () => {
     await server.follow('docs/tutorials/first-alert.md');
-    const titles = requests.map((request) => JSON.parse(request.slice('/ '.length)).title);
+    const titles = bodies().map((body) => JSON.parse(body).title);
     expect(titles).toEqual([
       expect.stringContaining('Test message from rollcall'),
       expect.stringMatching(/^first-alert on server-1 is critical: File /),

@@ -2,14 +2,13 @@
  * Follows the guides to checks, cron jobs, locks and moving from other tools, on a server and a client agent.
  * The tests share one cluster, and run in order.
  */
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, test } from 'vitest';
 import { kumaFixture } from '../../agent/config/kuma/fixtures.ts';
 import { read } from '../../docs/documents.ts';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
+import { HttpServer } from '../../http/server.ts';
 import { describeWithPeers } from '../../peers.ts';
 import { freePort } from '../../ports.ts';
 
@@ -25,14 +24,12 @@ const healthchecks = [
 ].map((check) => ({ ...check, desc: '' }));
 
 /** Stands in for every website that the guides name. */
-const website = createServer((request, response) =>
-  response.end(request.url === '/api/v3/checks/' ? JSON.stringify({ checks: healthchecks }) : 'Welcome'),
-);
+const website = new HttpServer(({ url }) => ({
+  body: url === '/api/v3/checks/' ? { checks: healthchecks } : 'Welcome',
+}));
 
 async function startCluster(cluster: GuideCluster) {
-  const websitePort = await freePort();
-  await once(website.listen(websitePort, '127.0.0.1'), 'listening');
-  const site = `127.0.0.1:${websitePort}`;
+  const { address: site } = await website.listen();
   const [publicPort, readOnlyPort] = [await freePort(), await freePort()];
   const server = await cluster.init('server-1', {
     'https://blog.example.com': `http://${site}`,

@@ -1,12 +1,10 @@
 /** One story through three guides: a change is reviewed, a service is repaired while the server is dead, and explained. */
-import { once } from 'node:events';
 import { existsSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
+import { HttpServer } from '../../http/server.ts';
 import { describeWithPeers } from '../../peers.ts';
-import { freePort } from '../../ports.ts';
 
 const repairGuide = 'docs/how-to/restart-a-failed-service.md';
 
@@ -16,15 +14,14 @@ describeWithPeers('guides to an incident', ['curl'], () => {
   let web: EnrolledWalkthrough;
   /** nginx works while this file exists. */
   let pidFile = '';
-  const nginx = createServer((_, response) => response.writeHead(existsSync(pidFile) ? 200 : 503).end());
+  const nginx = new HttpServer(() => ({ status: existsSync(pidFile) ? 200 : 503 }));
   afterAll(async () => {
     nginx.close();
     await cluster.stop();
   });
 
   test('a change is reviewed, tried on a canary, and taken back', async () => {
-    const port = await freePort();
-    await once(nginx.listen(port, '127.0.0.1'), 'listening');
+    const { port } = await nginx.listen();
     server = await cluster.init('server-1');
     web = await cluster.enroll('web-1', 'client', {
       8080: port,

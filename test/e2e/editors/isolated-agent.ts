@@ -5,13 +5,12 @@
  * Unix sockets connect the namespace with the test. A veth pair would add an address to this machine, which
  * the agents and browsers of other tests would notice.
  */
-import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer, type RequestListener } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe } from 'vitest';
+import { type Answer, HttpServer } from '../../http/server.ts';
 import { describeWithPeers } from '../../peers.ts';
 import { freePort } from '../../ports.ts';
 import { program, until } from '../agents.ts';
@@ -33,7 +32,7 @@ export function describeWithNamespace(title: string, programs: readonly string[]
 }
 
 /** Runs `server-1` with ACLs during the current suite. The fields are set before the suite's later hooks run. */
-export function useIsolatedAgent(serveWebsite: RequestListener) {
+export function useIsolatedAgent(serveWebsite: Answer) {
   const agent = { folder: '', port: 0, url: '', log: '' };
   let host: TestHost;
 
@@ -61,8 +60,7 @@ export function useIsolatedAgent(serveWebsite: RequestListener) {
         [apiSocket, api],
       ]),
     ]);
-    const server = createServer(serveWebsite);
-    await once(server.listen(websiteSocket), 'listening');
+    const server = await new HttpServer(serveWebsite).listen(websiteSocket);
     const apiRelay = await relay(api, apiSocket);
     return () => {
       server.close();

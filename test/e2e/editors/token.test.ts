@@ -18,10 +18,10 @@ const shop = (code: string, more = {}) =>
   target('shop', { header: { 'X-Code': code }, proxy: 'none', ...more });
 
 describeWithNamespace('the token of an editor', [], () => {
-  const agent = useIsolatedAgent(({ url, headers }, response) => {
-    if (url === '/moved') response.writeHead(302, { Location: 'http://localhost:1/' });
-    response.end(`got ${headers['x-code'] === 'SEKRET-CODE'} ${headers['x-code']}`);
-  });
+  const agent = useIsolatedAgent(({ url, headers }) => ({
+    ...(url === '/moved' && { status: 302, headers: { Location: 'http://localhost:1/' } }),
+    body: `got ${headers['x-code'] === 'SEKRET-CODE'} ${headers['x-code']}`,
+  }));
 
   async function ask(token: string, method: string, path: string, body?: object) {
     const answer = await fetch(`${agent.url}/v1/${path}`, {

@@ -2,16 +2,13 @@
  * Installs rollcall from a git URL as the README says, and follows the README. It needs the npm registry. Each
  * installation builds rollcall, so `packages/npm.release.test.ts` tries each command with the other npm.
  */
-import { once } from 'node:events';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { read } from '../../docs/documents.ts';
 import { Walkthrough } from '../../docs/walkthrough.ts';
-import { freePort } from '../../ports.ts';
+import { serve } from '../../http/serve.ts';
 import { freePorts, until } from '../agents.ts';
 import {
   commitWorkingTree,
@@ -39,22 +36,7 @@ function readmeCommand(pattern: RegExp): string {
 }
 
 /** Accepts messages as Slack does. Also stands in for the website of the README. */
-async function startSlack() {
-  const messages: string[] = [];
-  const server = createServer((request, response) => {
-    text(request).then(
-      (body) => {
-        messages.push(body);
-        response.writeHead(200).end('ok');
-      },
-      () => response.destroy(),
-    );
-  });
-  const port = await freePort();
-  await once(server.listen(port, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  return { url: `http://127.0.0.1:${port}`, messages };
-}
+const startSlack = () => serve(() => ({ body: 'ok' }));
 
 async function followReadme(installation: Installation): Promise<void> {
   const slack = await startSlack();
@@ -68,7 +50,7 @@ async function followReadme(installation: Installation): Promise<void> {
   onTestFinished(() => user.stop());
   await user.follow('README.md');
   await until('the failure is notified', () =>
-    slack.messages.some((body) => body.includes('jobs are waiting')),
+    slack.bodies().some((body) => body.includes('jobs are waiting')),
   );
 }
 

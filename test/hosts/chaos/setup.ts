@@ -3,14 +3,13 @@
  * webhook.
  */
 import { copyFile, mkdir, rename, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
-import { json } from 'node:stream/consumers';
 import { expect } from 'vitest';
+import { HttpServer } from '../../http/server.ts';
 import { checksOf, enroll, start, waitUntilHealthy } from '../cluster.ts';
 import type { Host } from '../host.ts';
 import { copyPackage, currentRelease, install, previousRelease } from '../packages.ts';
 import type { Router } from '../router.ts';
-import { type Delivery, save } from './saved-run.ts';
+import { save } from './saved-run.ts';
 
 export interface Cluster {
   readonly servers: readonly Host[];
@@ -113,12 +112,9 @@ async function prepareHost(host: Host): Promise<void> {
 }
 
 async function startWebhook({ router, servers, folder }: Cluster): Promise<void> {
-  const server = createServer(async (request, response) => {
-    // A server can lose power in the middle of a request. It has then delivered nothing.
-    const body = (await json(request).catch(() => null)) as Delivery['body'] | null;
-    if (body !== null) save(folder, 'webhook', { atMs: Date.now(), body });
-    response.end();
-  });
+  const server = new HttpServer(({ body }) =>
+    save(folder, 'webhook', { atMs: Date.now(), body: JSON.parse(body) }),
+  );
   await router.listen(server, 80);
   // The route selects warnings too. With flap detection, most faults of a run would be hidden in a few
   // incidents that never end.

@@ -1,9 +1,8 @@
 /** The guide to `examples/compose/`: Docker builds the image and runs the server, and Podman runs an agent. */
 import { copyFileSync, cpSync } from 'node:fs';
-import { createServer } from 'node:http';
-import { text } from 'node:stream/consumers';
 import { expect } from 'vitest';
 import { root } from '../../docs/documents.ts';
+import { HttpServer } from '../../http/server.ts';
 import { run } from '../commands.ts';
 import { documentedBlock } from '../documents.ts';
 import type { Host } from '../host.ts';
@@ -68,11 +67,8 @@ step('the server watches its host, and its page accepts the token', async () => 
 });
 
 step('Slack gets the test message and the failed unit, and an acknowledgement names the token', async () => {
-  let messages = '';
-  const slack = createServer(async (request, response) => {
-    messages += await text(request);
-    response.end('ok');
-  });
+  const slack = new HttpServer(() => ({ body: 'ok' }));
+  const messages = () => slack.bodies().join();
   await scenario.router.listen(slack, 80);
   const file = documented('Get a message in Slack', 'yaml apply');
   await server.write(
@@ -81,8 +77,8 @@ step('Slack gets the test message and the failed unit, and an acknowledgement na
   );
   expect(await rollcall('apply - <examples/compose/notify.yaml')).toContain('add -i');
   await inExample(server, documented('Get a message in Slack'));
-  expect(messages).toContain('Operator token of nas');
-  await expect.poll(() => messages).toContain('backup.service');
+  expect(messages()).toContain('Operator token of nas');
+  await expect.poll(messages).toContain('backup.service');
   expect(await rollcall('ack nas/host-units:backup.service')).toContain(
     'acknowledged by Operator token of nas',
   );

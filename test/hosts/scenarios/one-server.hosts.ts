@@ -1,12 +1,11 @@
 /** A person follows docs/tutorials/one-server.md, with the default settings. The router stands in for ntfy. */
 import { mkdtemp, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
-import { text } from 'node:stream/consumers';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, expect } from 'vitest';
 import { read } from '../../docs/documents.ts';
 import { launchChromium } from '../../e2e/chromium.ts';
+import { HttpServer } from '../../http/server.ts';
 import { serveBlog } from '../blog.ts';
 import { documentedBlock, follow } from '../documents.ts';
 import { copyPackage, currentRelease } from '../packages.ts';
@@ -63,10 +62,10 @@ async function changeUrl(url: string): Promise<void> {
 }
 
 step('the package is installed, and the operator logs in', async () => {
-  const outside = createServer(async (request, response) => {
-    if (request.url === '/beat') heartbeats++;
-    else phone.push(JSON.parse(await text(request)));
-    response.end('{"event": "message"}');
+  const outside = new HttpServer(({ url, body }) => {
+    if (url === '/beat') heartbeats++;
+    else phone.push(JSON.parse(body));
+    return { body: { event: 'message' } };
   });
   await Promise.all([
     router.listen(outside, 80),

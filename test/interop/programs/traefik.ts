@@ -1,13 +1,12 @@
 /** Traefik with its routes in keys of rollcall, and an HTTP server behind it. */
-import { once } from 'node:events';
-import { createServer } from 'node:http';
 import { type TestAgent, until } from '../../e2e/agents.ts';
+import { HttpServer } from '../../http/server.ts';
 import { freePort } from '../../ports.ts';
 import { PeerProcess, tryFetch } from './peer-process.ts';
 
 export class Traefik {
   readonly #agent: TestAgent;
-  readonly #backend = createServer((_, response) => response.end());
+  readonly #backend = new HttpServer();
   #process: PeerProcess | undefined;
   #port = 0;
 
@@ -16,9 +15,7 @@ export class Traefik {
   }
 
   async start(): Promise<void> {
-    const backendPort = await freePort();
-    await once(this.#backend.listen(backendPort, '127.0.0.1'), 'listening');
-    await this.#put('services/app/loadbalancer/servers/0/url', `http://127.0.0.1:${backendPort}`);
+    await this.#put('services/app/loadbalancer/servers/0/url', (await this.#backend.listen()).url);
     this.#port = await freePort();
     const flags = [
       `--entrypoints.web.address=127.0.0.1:${this.#port}`,

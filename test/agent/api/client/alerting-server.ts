@@ -1,12 +1,11 @@
 /** A real server with access control, whose checks `check-a`, `check-b` … a test fails and repairs. */
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { cpSync, rmSync } from 'node:fs';
-import { createServer, request } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect } from 'vitest';
 import type { Alert } from '../../../../agent/api/client/index.ts';
+import { forward } from '../../../http/forward.ts';
+import { serve } from '../../../http/serve.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 
 export const polling = { timeout: 60_000, interval: 50 };
@@ -80,22 +79,17 @@ export class AlertingServer {
   /** Starts a reverse proxy. `fail` drops its connections, and lets it answer with its own page, or with 0 work. */
   async proxy(): Promise<{ url: string; fail(status: number): void }> {
     let failure = 0;
-    const proxy = createServer((incoming, response) => {
-      if (failure !== 0) return void response.writeHead(failure).end('<html>Not here</html>');
-      const { url, method, headers } = incoming;
-      const outgoing = request(this.url + url, { method, headers }, (answer) =>
-        answer.on('error', () => {}).pipe(response.writeHead(answer.statusCode!, answer.headers)),
-      );
-      incoming.pipe(outgoing).on('error', () => response.destroy());
-      response.on('close', () => outgoing.destroy());
+    const proxy = await serve({
+      raw: (incoming, response) => {
+        if (failure === 0) forward(this.url + incoming.url, incoming, response);
+        else response.writeHead(failure).end('<html>Not here</html>');
+      },
     });
-    await once(proxy.listen(0, '127.0.0.1'), 'listening');
-    onTestFinished(() => proxy.close().closeAllConnections());
     const fail = (status: number) => {
       failure = status;
-      proxy.closeAllConnections();
+      proxy.listener.closeAllConnections();
     };
-    return { url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, fail };
+    return { url: proxy.url, fail };
   }
 
   /** Waits until a subscriber has acknowledged all alerts. */

@@ -1,5 +1,3 @@
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { runInNewContext } from 'node:vm';
 import { build } from 'vite';
@@ -11,6 +9,7 @@ import {
   RequestError,
 } from '../../../../agent/api/client/index.ts';
 import { ExpectedError } from '../../../../proto/errors.ts';
+import { serve } from '../../../http/serve.ts';
 import { startApi } from '../http/harness.ts';
 
 const polling = { timeout: 60_000 };
@@ -223,13 +222,10 @@ test('filters are sent to the agent', async () => {
 });
 
 test('the client does not stay at a server that is not an agent', async () => {
-  const otherServer = createServer((_request, answer) => answer.end('<html>not an agent</html>\n'));
-  await new Promise<void>((resolve) => otherServer.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => void otherServer.close());
+  const { address } = await serve(() => ({ body: '<html>not an agent</html>\n' }));
   const on = await startApi();
   on.server.flap('ext', 'critical');
-  const { port } = otherServer.address() as AddressInfo;
-  expect(await take(connect([`127.0.0.1:${port}`, on.url('')]).events({ after: 0 }), 2)).toEqual([1, 2]);
+  expect(await take(connect([address, on.url('')]).events({ after: 0 }), 2)).toEqual([1, 2]);
 });
 
 test('the client runs in a browser: its bundle has no imports and uses only browser APIs', async () => {

@@ -2,24 +2,20 @@
  * `rollcall apply` with `notify`, against one real agent that also has receivers in its file. The tests run
  * in order.
  */
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { resolveOnThisHost } from '../../../../agent/local/applied/resolve-check.ts';
+import { serveForFile } from '../../../http/serve.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
 
 const harness = new AgentHarness(afterAll);
-const paths: string[] = [];
-const site = createServer((request, response) => {
-  paths.push(request.url!);
-  if (request.url === '/echo') return void request.pipe(response.writeHead(400));
-  response.writeHead(request.url!.includes('wrong') ? 404 : 200).end(`this is ${request.url}`);
-});
-let siteUrl = '';
+const { url: siteUrl, paths } = await serveForFile(({ url, body }) =>
+  url === '/echo'
+    ? { status: 400, body }
+    : { status: url.includes('wrong') ? 404 : 200, body: `this is ${url}` },
+);
 
 /** Returns all that the command has printed, which must contain no secret. */
 async function run(...argv: string[]): Promise<string> {
@@ -38,15 +34,12 @@ const rules = (name: string, url: string) =>
   `notify: {receivers: [{name: ${name}, type: webhook, url: "${url}"}]}`;
 
 beforeAll(async () => {
-  await once(site.listen(0, '127.0.0.1'), 'listening');
-  siteUrl = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
   harness.write(`
 applied_checks: {allow: [file, programs, key_files]}
 checks: [{id: gone, file_age: /nonexistent, critical: 1h, interval: 1s, start_period: 0s}]
 ${rules('old', `${siteUrl}/old`)}`);
   await harness.start();
   await vi.waitFor(async () => expect(await run('problems')).toContain('/gone'), { timeout: 60_000 });
-  return () => void site.close();
 });
 
 test('the dry run names the problems and the ignored file, and the applied rules win', async () => {
@@ -59,7 +52,7 @@ test('the dry run names the problems and the ignored file, and the applied rules
   expect(await run('export')).toMatch(/cron_jobs: \[\]\nnote: this output leaves out the notify /);
   expect(await apply(text)).toMatch(/nothing was applied: .*the receiver old gets nothing.*--prune/);
   await apply(text, '--prune');
-  await expect.poll(() => paths).toContain('/SECRET-1');
+  await expect.poll(paths).toContain('/SECRET-1');
   expect(await run('events', '--kind', 'definitions.applied')).toContain('receiver ops');
   expect(await run('reload')).toContain('notify: is ignored');
 });

@@ -1,22 +1,18 @@
 /** `apply`, `export`, `targets` and `cron-jobs` against one real agent, as with `--dev`. */
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { ApiDefinition } from '../../../../proto/schema/api/definitions.ts';
+import { serveForFile } from '../../../http/serve.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 import { rollcall } from '../harness.ts';
 
 const secret = '11111111-2222-3333-4444-555555555555';
 const harness = new AgentHarness(afterAll);
-let siteUrl = '';
-const site = createServer((request, response) => {
-  if (request.url?.startsWith('/echo')) return void request.pipe(response.writeHead(500));
-  if (request.url === '/moved') response.writeHead(302, { Location: `${harness.url}/v1/status/leader` });
-  else response.statusCode = request.url === '/down' ? 503 : 200;
-  response.end();
+const { url: siteUrl } = await serveForFile(({ url, body }) => {
+  if (url.startsWith('/echo')) return { status: 500, body };
+  if (url === '/moved') return { status: 302, headers: { Location: `${harness.url}/v1/status/leader` } };
+  return { status: url === '/down' ? 503 : 200 };
 });
 
 const run = (...argv: string[]) => rollcall([...argv, '--http-addr', harness.url, '--token', secret]);
@@ -29,8 +25,6 @@ function apply(text: string, ...flags: string[]) {
 }
 
 beforeAll(async () => {
-  await once(site.listen(0, '127.0.0.1'), 'listening');
-  siteUrl = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
   harness.write(`
 acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${secret}}}
 enable_script_checks: true
@@ -41,7 +35,6 @@ services: [{name: shop}]`);
   await harness.start();
   const dryRun = () => apply('fleet_checks: [{id: d, disk: /, interval: 1m}]', '--dry-run');
   await vi.waitFor(async () => expect((await dryRun()).out).toContain('1 host'), { timeout: 60_000 });
-  return () => void site.close();
 });
 
 test('an error in a file is reported with line and key, and nothing is applied', async () => {

@@ -1,12 +1,11 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { linkLocalTokens } from '../../../../agent/cli/enrollment/local-tokens.ts';
 import { defaultHttpAddress } from '../../../../agent/cli/enrollment/own-address.ts';
 import { enrollmentFileName } from '../../../../agent/config/enrollment-paths.ts';
+import { serve } from '../../../http/serve.ts';
 import { rollcall } from '../harness.ts';
 
 let folder = '';
@@ -57,13 +56,9 @@ printf 'a.mount loaded failed failed A\\nb.timer loaded active waiting B\\nsys-k
 });
 
 test('check test runs an HTTP check and has exit code 0 if it is passing', async () => {
-  const server = createServer((_, response) => response.end('fine'));
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const { port } = await serve(() => ({ body: 'fine' }));
   const path = file(`check: {name: web, http: "http://127.0.0.1:${port}/", interval: 10s}\n`);
   const { code, out } = await rollcall(['check', 'test', path, '--format', 'json']);
-  server.closeAllConnections();
-  server.close();
   expect(code).toBe(0);
   expect(JSON.parse(out)).toMatchObject({
     run: 1,

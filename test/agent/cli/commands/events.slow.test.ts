@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import type { Reply } from '../../../http/server.ts';
 import { startApi } from '../../api/http/harness.ts';
-import { fakeAgent, type Reply, rollcall, Terminal } from '../harness.ts';
+import { fakeAgent, rollcall, Terminal } from '../harness.ts';
 
 const polling = { timeout: 60_000 };
 

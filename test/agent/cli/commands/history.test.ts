@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { fakeAgent, type Request, rollcall } from '../harness.ts';
+import type { Request } from '../../../http/server.ts';
+import { fakeAgent, rollcall } from '../harness.ts';
 
 const rows = [
   ['web-1', 'disk'],

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { ask, type Reply } from '../harness.ts';
+import type { Reply } from '../../../http/server.ts';
+import { ask } from '../harness.ts';
 
 const [old, young] = ['b2xk', 'eW91bmc='];
 

@@ -1,14 +1,12 @@
 /** The proposals for web servers and their sites. */
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Probes } from '../../../../agent/cli/discover/probes.ts';
 import type { WebServer } from '../../../../agent/cli/discover/read-sites.ts';
 import { targetsOf } from '../../../../agent/cli/discover/site-visits.ts';
 import { critical } from '../../../../checks/types/check-type.ts';
+import { serve } from '../../../http/serve.ts';
 import { healthy, serverOf, useDiscovery } from './harness.ts';
 
 const { real, folder, discover } = useDiscovery();
@@ -20,15 +18,14 @@ type Answers = Record<string, [status: number, location?: string | undefined, bo
 /** Starts a web server with these answers for `NAME/PATH`. `asked` gets the names that were sent. */
 async function webServer(answers: Answers) {
   const asked = new Set<string>();
-  const http = createServer(({ headers: { host = '' }, url }, response) => {
-    asked.add(host);
-    if (host === 'closed') return void response.destroy();
-    const [status, location, body = 'page'] = answers[host + url] ?? [404];
-    response.writeHead(status, location ? { location } : {}).end(body);
-  }).listen(0, '127.0.0.1');
-  onTestFinished(() => void http.close());
-  await once(http, 'listening');
-  const { port } = http.address() as AddressInfo;
+  const { port } = await serve({
+    raw: ({ headers: { host = '' }, url }, response) => {
+      asked.add(host);
+      if (host === 'closed') return void response.destroy();
+      const [status, location, body = 'page'] = answers[host + url] ?? [404];
+      response.writeHead(status, location ? { location } : {}).end(body);
+    },
+  });
   const withNames = (...names: string[]): WebServer => ({
     ...serverOf('nginx', port),
     program: 'nginx',

@@ -4,7 +4,6 @@
  */
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +14,7 @@ import { linkLocalTokens } from '../../../../agent/cli/enrollment/local-tokens.t
 import { findOwnAddress } from '../../../../agent/cli/enrollment/own-address.ts';
 import { run } from '../../../../agent/cli/program.ts';
 import type { AgentConfig } from '../../../../agent/config/agent-config.ts';
+import { serve } from '../../../http/serve.ts';
 import { startApi } from '../../api/http/harness.ts';
 import { fakeAgent, rollcall, Terminal } from '../harness.ts';
 
@@ -106,21 +106,17 @@ test('localhost means 127.0.0.1, although another program listens on ::1', async
 });
 
 test('a program that takes the port during `events --follow` gets no token', async () => {
-  const sent: unknown[] = [];
-  const agent = createHttpServer((request, response) => {
-    answerChallenge(request, response, enrolled);
-    if (request.method === 'OPTIONS') return void response.end();
-    sent.push(request.headers['x-consul-token']);
-    response.writeHead(200, { 'X-Rollcall-Offset': '0', 'X-Rollcall-Log': 'log-1' }).end();
+  const agent = await serve(({ method }, response) => {
+    answerChallenge(response.req, response, enrolled);
+    return method === 'OPTIONS' ? {} : { headers: { 'X-Rollcall-Offset': '0', 'X-Rollcall-Log': 'log-1' } };
   });
-  await once(agent.listen(0, '127.0.0.1'), 'listening');
-  const { port } = agent.address() as AddressInfo;
+  const { port } = agent;
   const terminal = new Terminal();
   Object.assign(terminal.env, await userOf(port));
   const following = run(['events', '--follow', '--after', '0'], terminal);
   await expect.poll(() => terminal.error, { timeout: 20_000 }).toContain('retrying');
-  expect(sent).toContain(tokens['operator.token']);
-  agent.close().closeAllConnections();
+  expect(agent.requests.map(({ headers }) => headers['x-consul-token'])).toContain(tokens['operator.token']);
+  agent.close();
   const other = await listen(answerWith('200 OK'), port);
   await expect.poll(() => terminal.error, { timeout: 20_000 }).toContain(refusal);
   terminal.stop.abort();

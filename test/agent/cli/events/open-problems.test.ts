@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { run } from '../../../../agent/cli/program.ts';
-import { fakeAgent, type Reply, Terminal } from '../harness.ts';
+import type { Reply } from '../../../http/server.ts';
+import { fakeAgent, Terminal } from '../harness.ts';
 
 const opened = (Offset: number) => ({
   Offset,

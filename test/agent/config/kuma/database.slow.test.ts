@@ -1,7 +1,5 @@
 /** Converts databases that a real Uptime Kuma has written, and applies the results to a real agent. */
-import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -30,11 +28,11 @@ function open(path: string) {
 
 describe('with a running agent', () => {
   beforeAll(async () => {
-    await once(website.listen(0, '127.0.0.1'), 'listening');
+    await website.listen();
     harness.write('node_meta: {role: web}');
     await harness.start();
     await vi.waitFor(async () => expect((await run('export')).code).toBe(0), { timeout: 60_000 });
-    return () => void website.close().closeAllConnections();
+    return website.close;
   });
 
   test('the folder of a stopped Kuma stays as it is', async () => {
@@ -82,7 +80,7 @@ describe('with a running agent', () => {
   test('each monitor gets the verdict of Kuma, unless the command says otherwise', async () => {
     const path = save(kumaFixture('verdicts'));
     const { out, error } = await convert(path);
-    const { port } = website.address() as AddressInfo;
+    const { port } = website;
     // All monitors are on loopback, and the agent does not have the name of this host.
     const text = out
       .replaceAll(':18080', `:${port}`)

@@ -1,8 +1,7 @@
-import { createServer, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { startGossip } from '../../../../agent/gossip/runtime/gossip-client.ts';
 import { withJoinAdvice } from '../../../../agent/gossip/runtime/join-advice.ts';
+import { serve } from '../../../http/serve.ts';
 
 test('joining a default port that is not for gossip names its purpose', () => {
   expect(withJoinAdvice('connection closed without a response', 8300)).toBe(
@@ -18,20 +17,16 @@ test('only a host that is not enrolled is told to set `encrypt`', () => {
 });
 
 test('joining an HTTP server on another port asks for the gossip port', async () => {
-  const onRequest: RequestListener = (_request, response) => void response.end();
-  const server = createServer(onRequest);
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const { port } = await serve();
   const gossip = await startGossip({
     name: 'one',
     bind: { host: '127.0.0.1', port: 0 },
     inProcess: true,
   });
   try {
-    const { port } = server.address() as AddressInfo;
     const { failures } = await gossip.join([`127.0.0.1:${port}`]);
     expect(failures[0]?.message).toContain(`; is ${port} its gossip port (ports.serf_lan)?`);
   } finally {
     await gossip.stop();
-    server.close();
   }
 });

@@ -1,11 +1,10 @@
 /** A whole agent whose watches run programs and send requests. */
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { serve } from '../../../http/serve.ts';
 import { AgentHarness } from '../../agent-harness.ts';
 
 /** A handler that writes its index and input to a new file, and a function that reads these files. */
@@ -74,23 +73,7 @@ test('the handler of a watch runs after each change, with the response of the AP
 });
 
 test('an HTTP handler gets the response and its index', async () => {
-  const bodies: unknown[] = [];
-  const server = createServer(async (request, response) => {
-    const chunks: Buffer[] = [];
-    for await (const chunk of request) chunks.push(chunk as Buffer);
-    const { 'x-consul-index': index, 'x-key': key } = request.headers;
-    bodies.push([
-      request.method,
-      request.url,
-      key,
-      Number(index) > 0,
-      JSON.parse(Buffer.concat(chunks).toString()),
-    ]);
-    response.end();
-  });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => void server.close());
-  const { port } = server.address() as AddressInfo;
+  const { port, requests } = await serve();
   const agent = new AgentHarness();
   agent.write(`watches:
   - type: nodes
@@ -99,7 +82,14 @@ test('an HTTP handler gets the response and its index', async () => {
 `);
   await agent.start();
   await eventually(() => {
-    expect(bodies.at(-1)).toMatchObject(['POST', '/hook', 'secret', true, [{ Node: 'web-1' }]]);
+    const { method, url, headers, body } = requests.at(-1)!;
+    expect([method, url, headers['x-key'], JSON.parse(body)]).toMatchObject([
+      'POST',
+      '/hook',
+      'secret',
+      [{ Node: 'web-1' }],
+    ]);
+    expect(Number(headers['x-consul-index'])).toBeGreaterThan(0);
   });
 });
 

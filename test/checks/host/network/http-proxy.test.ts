@@ -1,7 +1,6 @@
-import { once } from 'node:events';
-import http from 'node:http';
-import net, { type AddressInfo } from 'node:net';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import type http from 'node:http';
+import net from 'node:net';
+import { afterAll, expect, test } from 'vitest';
 import { hostLookup } from '../../../../checks/host/dns/lookup.ts';
 import { hostHttp } from '../../../../checks/host/network/http.ts';
 import { type ProxyFor, proxyFromEnvironment } from '../../../../checks/host/network/http-proxy.ts';
@@ -9,6 +8,7 @@ import { textOf } from '../../../../checks/output-buffer.ts';
 import { httpCheck } from '../../../../checks/types/http.ts';
 import { hostClock } from '../../../../proto/runtime/host-clock.ts';
 import type { SpecOf } from '../../../../proto/schema/definitions.ts';
+import { serve } from '../../../http/serve.ts';
 import { define } from '../../fakes.ts';
 import { context } from '../../real-host.ts';
 import { closedPort, closeServers, dnsServer, httpServer, httpsServer, trustTestCa } from '../servers.ts';
@@ -62,11 +62,11 @@ async function startProxy(targetPort: number, status = 200) {
   const requests: string[] = [];
   const record = ({ method, url, headers }: http.IncomingMessage) =>
     requests.push(`${method} ${url} ${headers['proxy-authorization'] ?? ''}`.trim());
-  const server = http.createServer((request, response) => {
-    record(request);
-    response.end('from the proxy');
+  const { port, listener } = await serve((_, response) => {
+    record(response.req);
+    return { body: 'from the proxy' };
   });
-  server.on('connect', (request, socket) => {
+  listener.on('connect', (request, socket) => {
     record(request);
     if (status !== 200) return socket.end(`HTTP/1.1 ${status} Forbidden\r\n\r\n`);
     const upstream = net.connect(targetPort, '127.0.0.1', () => {
@@ -75,10 +75,7 @@ async function startProxy(targetPort: number, status = 200) {
     });
     for (const each of [upstream, socket]) each.on('error', () => {});
   });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  onTestFinished(() => void server.close());
-  return { requests, port: (server.address() as AddressInfo).port };
+  return { requests, port };
 }
 
 function get(url: string, proxy: string) {

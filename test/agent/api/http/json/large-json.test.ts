@@ -1,15 +1,13 @@
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { encodeJson } from '../../../../../agent/api/http/json/encode-json.ts';
 import { keptBytesMax } from '../../../../../agent/api/http/json/large-json.ts';
+import { serve } from '../../../../http/serve.ts';
 import { realClock } from '../real-clock.ts';
 
 const output = 'x'.repeat(4_000);
 const rowsNotKept = Math.ceil(keptBytesMax / output.length);
 
-async function serve(count: number, gzip: boolean) {
+async function serveRows(count: number, gzip: boolean) {
   let encodedRows = 0;
   const toJSON = () => {
     encodedRows += 1;
@@ -17,15 +15,13 @@ async function serve(count: number, gzip: boolean) {
   };
   const body = await encodeJson(realClock, Array(count).fill({ output, toJSON }));
   const sent: Promise<void>[] = [];
-  const server = createServer((_, response) => sent.push(body.send(response, 200, {}, gzip)));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => server.close().closeAllConnections());
-  const get = () => fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const { url } = await serve({ raw: (_, response) => sent.push(body.send(response, 200, {}, gzip)) });
+  const get = () => fetch(url);
   return { get, sent, encodedRows: () => encodedRows };
 }
 
 test.each([false, true])('a large body is encoded once for all clients (gzip: %s)', async (gzip) => {
-  const { get, encodedRows } = await serve(200, gzip);
+  const { get, encodedRows } = await serveRows(200, gzip);
   for (const response of await Promise.all([get(), get()])) {
     expect(response.headers.has('content-encoding')).toBe(gzip);
     expect(await response.json()).toEqual(Array(200).fill(output));
@@ -36,7 +32,7 @@ test.each([false, true])('a large body is encoded once for all clients (gzip: %s
 test.each([false, true])(
   'a very large body is encoded only as far as it is read (gzip: %s)',
   async (gzip) => {
-    const { get, sent, encodedRows } = await serve(10 * rowsNotKept, gzip);
+    const { get, sent, encodedRows } = await serveRows(10 * rowsNotKept, gzip);
     await (await get()).body!.cancel();
     await Promise.all(sent);
     expect(encodedRows()).toBeLessThan(5 * rowsNotKept);
@@ -44,7 +40,7 @@ test.each([false, true])(
 );
 
 test('a very large body arrives completely', async () => {
-  const { get } = await serve(rowsNotKept, true);
+  const { get } = await serveRows(rowsNotKept, true);
   expect(((await (await get()).json()) as string[]).length).toBe(rowsNotKept);
 });
 
