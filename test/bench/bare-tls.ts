@@ -10,7 +10,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import tls from 'node:tls';
-import { launcherFlagsOf } from './service-flags.ts';
+import { launcherFlagsOf } from '../launcher/service-flags.ts';
 
 type KeyPair = { cert: string; key: string };
 const host = '127.0.0.1';

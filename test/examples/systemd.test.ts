@@ -10,7 +10,7 @@ import {
   mallocEnvOfService,
   nodeFlagsOfService,
   serviceCommand,
-} from '../bench/service-flags.ts';
+} from '../launcher/service-flags.ts';
 import { skipWithoutLinux } from '../linux.ts';
 
 test('Node.js accepts the flags of the systemd service', async () => {

@@ -8,8 +8,8 @@ import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { launcherFlagsOf } from '../bench/service-flags.ts';
 import { until } from '../bench/support/program.ts';
+import { launcherFlagsOf } from '../launcher/service-flags.ts';
 import { Network } from './network.ts';
 
 const rollcall =

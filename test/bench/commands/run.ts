@@ -19,7 +19,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ownCheckout } from '../service-flags.ts';
+import { ownCheckout } from '../../launcher/service-flags.ts';
 import { childrenCpuMs, machineLine, median } from '../support/figures.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
 

@@ -9,7 +9,7 @@ import { writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { launcherFlagsOf, mallocEnvOfService, ownCheckout } from '../service-flags.ts';
+import { launcherFlagsOf, mallocEnvOfService, ownCheckout } from '../../launcher/service-flags.ts';
 import { machineLine, median } from '../support/figures.ts';
 import { Program, until } from '../support/program.ts';
 import type { LoadResult } from '../support/raw-client.ts';

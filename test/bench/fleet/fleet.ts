@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { suspicionMinMs } from '../../../agent/gossip/core/formulas.ts';
 import type { Member } from '../../../agent/gossip/core/membership.ts';
-import { launcherFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../../launcher/service-flags.ts';
 import { temporaryFolder, until } from '../support/program.ts';
 import { AgentsProcess } from './agents-process.ts';
 import { LogCounts } from './log-counts.ts';

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
-import { launcherFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../../launcher/service-flags.ts';
 import { Program, temporaryFolder, until } from '../support/program.ts';
 import { type Host, type Hosts, ports } from './flood.ts';
 

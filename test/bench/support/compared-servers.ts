@@ -4,7 +4,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { launcherFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../../launcher/service-flags.ts';
 import { Program, until } from './program.ts';
 
 const rollcall = fileURLToPath(new URL('../../../dist/agent/cli/main.js', import.meta.url));

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { ownCheckout } from '../service-flags.ts';
+import { ownCheckout } from '../../launcher/service-flags.ts';
 import { Program, temporaryFolder, until } from './program.ts';
 
 /** Returns the `/usr/lib/rollcall` of the previous release. The first call in a clone builds it, and needs the network. */

@@ -6,7 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { launcherFlagsOf } from '../service-flags.ts';
+import { launcherFlagsOf } from '../../launcher/service-flags.ts';
 import { Program, until } from './program.ts';
 
 const rollcall = fileURLToPath(new URL('../../../dist/agent/cli/main.js', import.meta.url));

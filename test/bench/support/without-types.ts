@@ -1,7 +1,7 @@
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
-import { ownCheckout } from '../service-flags.ts';
+import { ownCheckout } from '../../launcher/service-flags.ts';
 
 /**
  * Bundles a program into one JavaScript file, and returns its path. Use it for code that runs in a process whose

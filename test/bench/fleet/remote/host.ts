@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { serviceNotifications } from '../../../e2e/service-notifications.ts';
-import { launcherFlagsOf, mallocEnvOfService } from '../../service-flags.ts';
+import { launcherFlagsOf, mallocEnvOfService } from '../../../launcher/service-flags.ts';
 import { cpuMs } from '../../support/figures.ts';
 import { endWithBenchmark } from '../../support/program.ts';
 
