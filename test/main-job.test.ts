@@ -9,8 +9,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import type { HealthEvent } from '../proto/schema/event.ts';
-import { program, type TestAgent, TestFleet } from './e2e/agents.ts';
+import { type TestAgent, TestFleet } from './e2e/agents.ts';
 import { serve } from './http/serve.ts';
+import { program } from './launcher/command.ts';
 
 test('a subscriber hears once and in order of a failed script check, a failed URL check and a killed agent', async () => {
   const fleet = await TestFleet.create();

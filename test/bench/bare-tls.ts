@@ -36,7 +36,7 @@ function serve(layers: number, pair: KeyPair): void {
 
 async function measure(layers: number, pair: KeyPair, count: number): Promise<void> {
   const server = fork(process.argv[1]!, [JSON.stringify([layers, pair])], {
-    execArgv: launcherFlagsOf(false),
+    execArgv: launcherFlagsOf(),
   });
   const [{ port }] = await once(server, 'message');
   const usage = async () => server.send('usage') && (await once(server, 'message'))[0];

@@ -10,14 +10,14 @@
  *
  * A PROGRAM is `previous`, `rollcall`, or the path of a built checkout; default: the first two. Ratios are to the first.
  */
-import { writeFileSync } from 'node:fs';
 import { Agent, get, request } from 'node:http';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { Host } from '../launcher/host.ts';
 import { machineLine, median } from './support/figures.ts';
 import { extractPreviousRelease, install } from './support/packages.ts';
-import { Program, temporaryFolder, until } from './support/program.ts';
+import { temporaryFolder, until } from './support/program.ts';
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values, positionals } = parseArgs({
@@ -34,17 +34,20 @@ async function startCluster(launcher: string) {
   const hosts = [1, 2, 3].map((at) => `127.54.${clusterCount}.${at}`);
   clusterCount++;
   const programs = hosts.map((host, at) => {
-    const home = temporaryFolder();
-    const own = { node_name: `server-${at}`, bind_addr: host, client_addr: host, data_dir: `${home}/data` };
-    const settings = {
+    const server = new Host(`server-${at}`, temporaryFolder(), {
+      bind: host,
+      client: host,
+      command: [launcher],
+      output: 'show',
+    });
+    server.configure({
       server: true,
       bootstrap_expect: 3,
       retry_join: hosts,
       retry_interval: '1s',
       log_level: 'error',
-    };
-    writeFileSync(`${home}/agent.json`, JSON.stringify({ ...own, ...settings }));
-    return new Program(launcher, ['agent', '-c', `${home}/agent.json`]);
+    });
+    return server.start(server.flags);
   });
   const leader = () =>
     until('a leader', async () => {
@@ -106,7 +109,7 @@ async function measure({ programs, leader }: Awaited<ReturnType<typeof startClus
   const failureMs = performance.now();
   await Promise.all([register(host, failingHosts, 'critical'), alerts]);
   const alertsMs = performance.now() - failureMs;
-  await Promise.all(programs.map((program) => program.stop()));
+  await Promise.all(programs.map((program) => program.kill()));
   return [perSecond, alertsMs];
 }
 

@@ -8,10 +8,11 @@
  *     npm run build && node test/bench/restart.ts [writes = 200000] [checks = 100000] [entries missed = writes / 2]
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { Host } from '../launcher/host.ts';
 import { machineLine, median } from './support/figures.ts';
 import { until } from './support/program.ts';
 import { type LoadResult, runLoad } from './support/raw-client.ts';
-import { type FleetAgent, ServerFleet } from './support/server-fleet.ts';
+import { ServerFleet } from './support/server-fleet.ts';
 
 const readyAtMostMs = 5_000;
 const rateAtLeast = 0.8;
@@ -26,9 +27,9 @@ const checks = Number(process.argv[3] ?? 100_000);
 const missed = Number(process.argv[4] ?? writes / 2);
 const nodes = Math.ceil(checks / checksOfNode);
 
-async function fill(server: FleetAgent): Promise<void> {
+async function fill(server: Host): Promise<void> {
   for (let node = 0; node < nodes; node++) {
-    await server.put('/v1/catalog/register', {
+    await server.api('/v1/catalog/register', {
       Node: `external-${node}`,
       Address: '192.0.2.1',
       Checks: Array.from({ length: checksOfNode }, (_, check) => ({
@@ -54,16 +55,16 @@ function request(): string {
   return `PUT /v1/catalog/register HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
 }
 
-async function slice(leader: FleetAgent, perSecondMax?: number): Promise<LoadResult> {
+async function slice(leader: Host, perSecondMax?: number): Promise<LoadResult> {
   const pace = perSecondMax === undefined ? {} : { perSecondMax };
-  const where = { host: leader.address, port: leader.port };
+  const where = { host: leader.address, port: leader.ports.http };
   const result = await runLoad({ ...where, clients, durationMs: sliceMs, request, ...pace });
   if (result.failures > 0) throw new Error(`${result.failures} writes failed`);
   return result;
 }
 
 /** Writes until this many were accepted. Resolves with the write rates over time. */
-async function write(leader: FleetAgent, count: number): Promise<number[]> {
+async function write(leader: Host, count: number): Promise<number[]> {
   const rates: number[] = [];
   for (let done = 0; done < count;) {
     const { answers, perSecond } = await slice(leader);
@@ -73,14 +74,14 @@ async function write(leader: FleetAgent, count: number): Promise<number[]> {
   return rates;
 }
 
-async function applied(server: FleetAgent): Promise<number | undefined> {
+async function applied(server: Host): Promise<number | undefined> {
   const self = await server.get<{ Stats: { raft?: { applied_index?: string } } }>('/v1/agent/self');
   const index = self?.Stats.raft?.applied_index;
   return index === undefined ? undefined : Number(index);
 }
 
 /** Time until it has applied all entries that the leader had at its start. */
-async function timeRestart(follower: FleetAgent, leader: FleetAgent): Promise<number> {
+async function timeRestart(follower: Host, leader: Host): Promise<number> {
   const committed = await until('the applied index of the leader', () => applied(leader));
   const startMs = performance.now();
   follower.restart();
@@ -100,12 +101,12 @@ try {
   await fill(leader);
   const perSecond = median(await write(leader, writes));
   console.log(`${checks} checks, ${writes} writes at ${perSecond.toFixed(0)}/s; ${machineLine()}`);
-  await follower.kill();
+  await follower.agent!.kill();
   const readyMs = await timeRestart(follower, leader);
   console.log(`ready after restart in ${seconds(readyMs)} (at most ${seconds(readyAtMostMs)})`);
 
   await pause(sliceMs);
-  await follower.kill();
+  await follower.agent!.kill();
   const maximum = median(await write(leader, missed));
   const half = maximum / 2;
   const before = median(

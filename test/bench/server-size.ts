@@ -23,12 +23,12 @@ try {
   for (const size of [100, 1_000, 5_000]) {
     for (; nodes < size; nodes++) {
       const node = { Node: `node-${nodes}`, Address: '192.0.2.1', Checks: checks };
-      await server.put('/v1/catalog/register', node);
+      await server.api('/v1/catalog/register', node);
     }
     for (const path of ['/metrics', '/v1/health/state/any'])
       await (await fetch(server.url + path)).arrayBuffer();
-    const peak = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${server.pid}/status`, 'utf8'))![1]!;
-    const disk = execFileSync('du', ['-sk', server.dataDir], { encoding: 'utf8' });
+    const peak = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${server.agent!.pid}/status`, 'utf8'))![1]!;
+    const disk = execFileSync('du', ['-sk', `${server.home}/data`], { encoding: 'utf8' });
     console.log(`${size} nodes: peak memory ${mib(peak)}, data directory ${mib(disk)}`);
   }
 } finally {

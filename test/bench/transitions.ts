@@ -46,7 +46,7 @@ async function killLeaders(fleet: ServerFleet): Promise<void> {
   for (let kill = 1; kill <= kills; kill++) {
     await pause((seconds * 1_000) / (kills + 1));
     const leader = await fleet.leader();
-    await leader.kill();
+    await leader.agent!.kill();
     console.log(`killed the leader, ${leader.name}`);
     await pause(downMs);
     leader.restart();

@@ -7,8 +7,9 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect } from 'vitest';
-import { type Ports, program } from '../e2e/agents.ts';
 import type { Installation } from '../e2e/packages/installation.ts';
+import { program } from '../launcher/command.ts';
+import type { Ports } from '../launcher/host.ts';
 import { blocksOf, read, root, sectionOf } from './documents.ts';
 
 /** Each repetition starts processes, so a shorter interval would keep a core busy. */

@@ -3,59 +3,27 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { request } from 'undici';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import { replaceFlags } from '../agent/cli/replace-flags.ts';
+import { program } from '../launcher/command.ts';
+import { type Environment, Host, type Ports } from '../launcher/host.ts';
+import type { Program } from '../launcher/program.ts';
 import { freePort } from '../ports.ts';
 
-/** `agent/cli/main.ts`, compiled by `npm run build`. */
-export const program = fileURLToPath(new URL('../../dist/agent/cli/main.js', import.meta.url));
-
-export interface Ports {
-  readonly http: number;
-  readonly serf: number;
-  readonly server: number;
-  readonly dns: number;
-}
-
-/** Variables that a process gets in addition to those of the test. */
-type Environment = Readonly<Record<string, string>>;
-
-/** An agent that can be killed and started again with the same data directory and ports. */
-export class TestAgent {
-  readonly name: string;
-  readonly ports: Ports;
-  readonly folder: string;
-  readonly #args: readonly string[];
-  readonly #env: Environment;
-  process: ManagedProcess;
-
-  constructor(name: string, ports: Ports, folder: string, args: readonly string[], env: Environment = {}) {
-    this.name = name;
-    this.ports = ports;
-    this.folder = folder;
-    this.#args = args;
-    this.#env = env;
-    this.process = this.#start();
+/** An agent on the loopback interface that is configured by its options, without `init` or `enroll`. */
+export class TestAgent extends Host {
+  /** Its data directory. */
+  get folder(): string {
+    return join(this.home, this.name);
   }
 
-  get url(): string {
-    return `http://127.0.0.1:${this.ports.http}`;
+  get process(): Program {
+    return this.agent!;
   }
 
   get gossip(): string {
     return `127.0.0.1:${this.ports.serf}`;
-  }
-
-  restart(): void {
-    this.process = this.#start();
-  }
-
-  /** Returns the JSON body, or undefined unless the status is 200. */
-  async get<T>(path: string): Promise<T | undefined> {
-    const answer = await this.fetch('GET', path).catch(() => undefined);
-    return answer?.status === 200 ? (JSON.parse(answer.body) as T) : undefined;
   }
 
   async fetch(
@@ -70,10 +38,6 @@ export class TestAgent {
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });
     return { status: answer.statusCode, body: await answer.body.text() };
-  }
-
-  #start(): ManagedProcess {
-    return new ManagedProcess(this.name, [program, 'agent', ...this.#args], this.#env);
   }
 }
 
@@ -98,21 +62,8 @@ export class TestFleet {
     env?: Environment,
   ): Promise<TestAgent> {
     const own = { ...(await freePorts()), ...ports };
-    const folder = join(this.folder, name);
-    const args = [
-      ...['--node', name, '--bind', '127.0.0.1', '--client', '127.0.0.1', '--data-dir', folder],
-      ...[
-        '--http-port',
-        `${own.http}`,
-        '--dns-port',
-        `${own.dns}`,
-        '--serf-port',
-        `${own.serf}`,
-        '--server-port',
-        `${own.server}`,
-      ],
-    ];
-    const agent = new TestAgent(name, own, folder, replaceFlags(args, flags), env);
+    const agent = new TestAgent(name, this.folder, { bind: '127.0.0.1', client: '127.0.0.1', ports: own });
+    agent.start(replaceFlags([...agent.networkFlags, '--data-dir', agent.folder], flags), env);
     this.agents.push(agent);
     return agent;
   }

@@ -18,9 +18,9 @@ import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { replaceFlags } from '../agent/cli/replace-flags.ts';
 import { EnrolledWalkthrough } from '../docs/enrolled-walkthrough.ts';
+import { program } from '../launcher/command.ts';
 import { describeWithPeers } from '../peers.ts';
 import { freePort } from '../ports.ts';
-import { program } from './agents.ts';
 import { call, expectWorking, startCluster } from './backup-cluster.ts';
 import type { EnrolledHost } from './enrolled-hosts.ts';
 

@@ -4,7 +4,7 @@ import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import { serve } from '../http/serve.ts';
-import { program } from './agents.ts';
+import { program } from '../launcher/command.ts';
 import { call, expectWorking, positionOf, restoreOn, startCluster } from './backup-cluster.ts';
 import type { EnrolledHost } from './enrolled-hosts.ts';
 

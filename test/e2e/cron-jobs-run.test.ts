@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { fakeAgent } from '../agent/cli/harness.ts';
 import type { Reply, Request } from '../http/server.ts';
-import { program } from './agents.ts';
+import { program } from '../launcher/command.ts';
 
 const secret = '5ec2e712-7a42-4c1b-9e55-0b6f3a2d7c10';
 

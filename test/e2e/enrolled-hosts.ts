@@ -2,65 +2,25 @@
  * Hosts that are set up with `rollcall init` and `rollcall enroll`: real processes, each with its own
  * directories and ports.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { ManagedProcess } from '../../examples/demo/process.ts';
 import type { Role } from '../../proto/enrollment/join-token.ts';
 import { rollcall } from '../agent/cli/harness.ts';
 import { replaceFlags } from '../agent/cli/replace-flags.ts';
-import { freePorts, type Ports, program } from './agents.ts';
+import { Host, joinTokenIn, type Ports } from '../launcher/host.ts';
+import { freePorts } from './agents.ts';
 
-export class EnrolledHost {
-  readonly name: string;
-  readonly home: string;
-  ports: Ports;
-  /** The latest run of its agent. */
-  agent: ManagedProcess | undefined;
-
-  constructor(name: string, home: string, ports: Ports) {
-    this.name = name;
-    this.home = home;
-    this.ports = ports;
-  }
-
-  /** For `init` and `enroll`. */
-  get flags(): string[] {
-    const folders = ['--config', `${this.home}/etc`, '--data-dir', `${this.home}/data`];
-    const ports = Object.entries(this.ports).flatMap(([kind, port]) => [`--${kind}-port`, `${port}`]);
-    return [...folders, '--node', this.name, '--bind', '127.0.0.1', ...ports];
-  }
-
-  readonly log = (): string => this.agent?.lines.join('\n') ?? '';
-
-  readonly read = (path: string): string => readFileSync(join(this.home, path), 'utf8').trim();
-
-  /**
-   * Runs a command on this host. Returns the exit code and the output, such as `0 Reloaded without changes.`
-   */
-  async run(...args: string[]): Promise<string> {
-    const command = new ManagedProcess(this.name, [program, ...args], this.#commandEnv);
-    return `${await command.ended} ${command.lines.join('\n')}`;
-  }
-
+export class EnrolledHost extends Host {
   /**
    * Like `run`, but inside the process of the test. Use it to set up a cluster, and to read or wait for its
    * state: each new process takes up to a second of CPU time away from the agents. Use `run` for the commands
    * that a test is about.
    */
   async runInProcess(...args: string[]): Promise<string> {
-    const { code, out, error } = await rollcall(args, this.#commandEnv);
+    const { code, out, error } = await rollcall(args, this.commandEnv);
     return `${code} ${`${out}${error}`.split('\n').filter(Boolean).join('\n')}`;
-  }
-
-  get #commandEnv(): Record<string, string> {
-    return { HOME: this.home, XDG_CONFIG_HOME: '', ROLLCALL_HTTP_ADDR: `127.0.0.1:${this.ports.http}` };
-  }
-
-  start(env: Record<string, string> = {}): ManagedProcess {
-    this.agent = new ManagedProcess(this.name, [program, 'agent', '--config', `${this.home}/etc`], env);
-    return this.agent;
   }
 
   /**
@@ -78,7 +38,7 @@ export class EnrolledHost {
 
   async joinToken(role: Role = 'client'): Promise<string> {
     await expect.poll(() => this.runInProcess('operator', 'raft', 'list-peers')).toContain('leader');
-    return /rollcall1-\S+/.exec(await this.runInProcess('join-token', 'create', '--role', role))![0];
+    return joinTokenIn(await this.runInProcess('join-token', 'create', '--role', role));
   }
 
   /** With a new token from `server`. */
@@ -98,7 +58,9 @@ export class EnrolledHosts {
   /** With `ports`, the host takes the addresses of an earlier one. */
   async add(name: string, ports?: Ports): Promise<EnrolledHost> {
     const home = join(this.#folder, `${this.#hosts.length}-${name}`);
-    this.#hosts.push(new EnrolledHost(name, home, ports ?? (await freePorts())));
+    this.#hosts.push(
+      new EnrolledHost(name, home, { bind: '127.0.0.1', ports: ports ?? (await freePorts()) }),
+    );
     return this.#hosts.at(-1)!;
   }
 

@@ -12,18 +12,18 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { withServer } from '../../agent/link/enrollment/connect.ts';
 import { issueNodeCertificate } from '../../agent/link/enrollment/x509.ts';
 import { publicKeyOf } from '../../agent/run/daemon/own-certificate.ts';
-import type { ManagedProcess } from '../../examples/demo/process.ts';
+import type { Program } from '../launcher/program.ts';
 import { until } from './agents.ts';
 import { EnrolledHosts } from './enrolled-hosts.ts';
 
 const dayMs = 86_400_000;
 const hosts = new EnrolledHosts();
 const [server, client] = [await hosts.add('s1'), await hosts.add('web-1')];
-let serverAgent: ManagedProcess;
-let clientAgent: ManagedProcess;
+let serverAgent: Program;
+let clientAgent: Program;
 let token = '';
 
-const logOf = (agent: ManagedProcess) => () => agent.lines.join('\n');
+const logOf = (agent: Program) => () => agent.lines.join('\n');
 async function statusOf(route: string, secret: string): Promise<number> {
   const [method = '', path] = route.split(' ');
   const headers = { 'X-Consul-Token': secret };

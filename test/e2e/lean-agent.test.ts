@@ -1,10 +1,8 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ManagedProcess } from '../../examples/demo/process.ts';
+import { expect, onTestFinished, test } from 'vitest';
 import { serve } from '../http/serve.ts';
-import { freePorts, program, until } from './agents.ts';
+import { TestFleet, until } from './agents.ts';
 
 /** Records the URLs of all scripts that the main thread has loaded, when the process exits. */
 const recorder = `
@@ -18,21 +16,11 @@ const recorder = `
     require('node:fs').writeFileSync(__dirname + '/scripts.' + process.pid, urls.join('\\n'));
   });`;
 
-let folder = '';
-let agent: ManagedProcess | undefined;
-
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'rollcall-lean-'));
-});
-
-afterEach(async () => {
-  await agent?.kill();
-  await rm(folder, { recursive: true, force: true });
-});
-
 test('a client agent does not load the large libraries that only other commands and servers need', async () => {
   const { port } = await serve(() => ({ body: 'well' }));
-  const ports = await freePorts();
+  const fleet = await TestFleet.create();
+  onTestFinished(() => fleet.stop());
+  const { folder } = fleet;
   const checks = [
     { name: 'web', http: `http://127.0.0.1:${port}/`, interval: '1s' },
     { name: 'port', tcp: `127.0.0.1:${port}`, interval: '1s' },
@@ -49,36 +37,19 @@ test('a client agent does not load the large libraries that only other commands 
   await writeFile(join(folder, 'systemctl'), systemctl, { mode: 0o755 });
   await writeFile(join(folder, 'recorder.cjs'), recorder);
   await writeFile(join(folder, 'checks.json'), JSON.stringify({ checks }));
-  const [http, serf] = [`${ports.http}`, `${ports.serf}`];
-  agent = new ManagedProcess(
-    'lean',
-    [
-      ...[program, 'agent', '--node', 'lean', '--config', join(folder, 'checks.json')],
-      ...[
-        '--bind',
-        '127.0.0.1',
-        '--data-dir',
-        join(folder, 'data'),
-        '--http-port',
-        http,
-        '--serf-port',
-        serf,
-        '--dns-port',
-        `${ports.dns}`,
-      ],
-    ],
-    { NODE_OPTIONS: `--require ${join(folder, 'recorder.cjs')}`, PATH: `${folder}:${process.env.PATH}` },
-  );
+  const env = {
+    NODE_OPTIONS: `--require ${join(folder, 'recorder.cjs')}`,
+    PATH: `${folder}:${process.env.PATH}`,
+  };
+  const agent = await fleet.start('lean', ['--config', join(folder, 'checks.json')], {}, env);
   await until('the checks pass', async () => {
-    const answer = await fetch(`http://127.0.0.1:${http}/v1/agent/checks`).catch(() => undefined);
-    if (answer?.ok !== true) return false;
-    const rows = (await answer.json()) as Record<string, { Status: string; Output: string }>;
-    if (rows.units?.Output !== 'Watching 1 unit' || !rows.disks?.Output) return false;
+    const rows = await agent.get<Record<string, { Status: string; Output: string }>>('/v1/agent/checks');
+    if (rows?.units?.Output !== 'Watching 1 unit' || !rows.disks?.Output) return false;
     return rows.web?.Status === 'passing' && rows.port?.Status === 'passing';
   });
-  await agent.stop(30_000);
+  await agent.process.stop(30_000);
 
-  const scripts = await readFile(join(folder, `scripts.${agent.pid}`), 'utf8');
+  const scripts = await readFile(join(folder, `scripts.${agent.process.pid}`), 'utf8');
   const files = scripts.split('\n').filter((url) => url.includes('/dist/agent/'));
   expect(files).toContainEqual(expect.stringContaining('/cli/main.js'));
   // A library could also be bundled, as these two are in the child process that reads the configuration.

@@ -6,7 +6,8 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import { AgentHarness } from '../agent/agent-harness.ts';
-import { program, until } from './agents.ts';
+import { program } from '../launcher/command.ts';
+import { until } from './agents.ts';
 
 const agent = new AgentHarness(afterAll);
 beforeAll(() => agent.startForSessions());

@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { program, type TestAgent, TestFleet, until } from './agents.ts';
+import { program } from '../launcher/command.ts';
+import { type TestAgent, TestFleet, until } from './agents.ts';
 
 let fleet: TestFleet;
 let agent: TestAgent;

@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { program } from './agents.ts';
+import { program } from '../launcher/command.ts';
 
 /** Runs `before` and `after` around `rollcall --version`, and returns the output and the debugger's address. */
 async function runAround(before: string, after: string) {

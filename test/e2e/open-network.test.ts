@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { program } from './agents.ts';
+import { Host } from '../launcher/host.ts';
 import { canCreateHosts, TestHost } from './terminal/test-host.ts';
 
 const open = `
@@ -18,23 +18,22 @@ const soon = { timeout: 60_000 };
 test.runIf(canCreateHosts)('a new agent refuses, and an upgraded one runs with a problem', async () => {
   const host = await TestHost.create();
   const folder = mkdtempSync(`${tmpdir()}/open-network-`);
-  onTestFinished(() => host.stop().then(() => rmSync(folder, { recursive: true })));
+  const old = new Host('old', folder, { prefix: host.prefix });
+  onTestFinished(async () => {
+    await Promise.all([old.agent?.kill(), host.stop()]);
+    rmSync(folder, { recursive: true });
+  });
   const write = (more: string) => writeFileSync(`${folder}/a.yaml`, `data_dir: ${folder}/data${open}${more}`);
-  const rollcall = (...args: string[]) => host.run([process.execPath, program, ...args]);
-  const start = () => rollcall('agent', '--config', `${folder}/a.yaml`);
-  const validate = () => rollcall('validate', `${folder}/a.yaml`);
+  const start = () => old.start(['--config', `${folder}/a.yaml`]);
+  const validate = () => old.run('validate', `${folder}/a.yaml`);
   const get = async (path: string) => {
     const script = `fetch('http://127.0.0.1:8500${path}').then((answer) => answer.text()).then(console.log)`;
     return (await host.run([process.execPath, '-e', script])).stdout;
   };
   const critical = () => get('/v1/health/state/critical');
   const expectRefusal = async () => {
-    for (const { exitCode, stdout, stderr } of [await validate(), await start()])
-      expect([exitCode, stdout + stderr]).toEqual([1, expect.stringMatching(refusal)]);
-  };
-  const stop = async (agent: ReturnType<typeof start>) => {
-    agent.kill();
-    await agent;
+    for (const result of [await validate(), `${await start().ended} ${old.log()}`])
+      expect([result.split(' ')[0], result]).toEqual(['1', expect.stringMatching(refusal)]);
   };
 
   write('');
@@ -45,8 +44,8 @@ test.runIf(canCreateHosts)('a new agent refuses, and an upgraded one runs with a
   let agent = start();
   await expect.poll(() => get('/v1/health/service/shop?passing'), soon).toContain('shop');
   write('');
-  expect((await rollcall('reload')).stderr).toMatch(refusal);
-  await stop(agent);
+  expect(await old.run('reload')).toMatch(refusal);
+  await agent.kill('SIGTERM');
   await expectRefusal();
 
   // The previous release has written the same file without this key.
@@ -56,22 +55,22 @@ test.runIf(canCreateHosts)('a new agent refuses, and an upgraded one runs with a
     ...meta
   } = JSON.parse(readFileSync(`${folder}/data/meta.json`, 'utf8'));
   writeFileSync(`${folder}/data/meta.json`, JSON.stringify(meta));
-  expect((await validate()).exitCode).toBe(0);
+  expect(await validate()).toMatch(/^0 /);
   agent = start();
   await expect.poll(critical, soon).toMatch(refusal);
   expect(await get('/v1/health/service/shop?passing')).toContain('shop');
   write('trust_network: true');
-  expect((await rollcall('reload')).exitCode).toBe(0);
+  expect(await old.run('reload')).toMatch(/^0 /);
   await expect.poll(critical, soon).toBe('[]');
   write('');
-  await rollcall('reload');
+  await old.run('reload');
   await expect.poll(critical, soon).toMatch(refusal);
-  await stop(agent);
+  await agent.kill('SIGTERM');
 
   write('bind_addr: 127.0.0.1');
   agent = start();
   await expect.poll(critical, soon).toBe('[]');
-  await stop(agent);
+  await agent.kill('SIGTERM');
   write('');
   await expectRefusal();
 });

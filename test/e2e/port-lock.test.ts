@@ -2,12 +2,11 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadConfig } from '../../agent/config/load.ts';
 import { examineReachability } from '../../agent/run/doctor/reachability.ts';
+import { Host } from '../launcher/host.ts';
 import { freePort } from '../ports.ts';
-import { program } from './agents.ts';
 
 test('an agent that starts while doctor listens on its ports waits for them', async () => {
   const folder = mkdtempSync(`${tmpdir()}/port-lock-`);
@@ -34,13 +33,11 @@ test('an agent that starts while doctor listens on its ports waits for them', as
   });
   const [connection] = await once(server, 'connection');
 
-  const agent = execa(process.execPath, [program, 'agent', '--config', file], { all: true, reject: false });
-  onTestFinished(() => void agent.kill('SIGKILL'));
-  for await (const line of agent.iterable({ from: 'all' })) {
-    if (line.includes('waiting for another process')) connection.destroy();
-    if (line.includes('agent web started')) agent.kill('SIGKILL');
-  }
+  const host = new Host('web', folder);
+  const agent = host.start(['--config', file]);
+  onTestFinished(() => agent.kill());
+  await expect.poll(host.log).toMatch(/waiting for another process|agent web started/);
   connection.destroy();
   await examined;
-  expect((await agent).all).toContain('agent web started');
+  await expect.poll(host.log).toContain('agent web started');
 });

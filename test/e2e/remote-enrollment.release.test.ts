@@ -202,7 +202,7 @@ test('a host whose certificate expired months ago connects and renews it', async
 test('a host that boots with its clock in 1970 connects', async () => {
   await till.agent!.stop();
   await expect.poll(() => rowOf('till-1'), patiently).not.toMatchObject({ status: 'passing' });
-  till.start({
+  till.start(undefined, {
     LD_PRELOAD: libfaketime,
     FAKETIME: '@1970-01-02 00:00:00',
     FAKETIME_DONT_FAKE_MONOTONIC: '1',

@@ -4,10 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { startGossip } from '../../agent/gossip/runtime/gossip-client.ts';
-import { ManagedProcess } from '../../examples/demo/process.ts';
 import { keyToBase64 } from '../../proto/gossip/encryption.ts';
 import { describeWithPeers, libfaketime } from '../peers.ts';
-import { program } from './agents.ts';
 import { addHost, expectState, hosts, keysOf, rotate, s1, useNewClusters } from './rejoin-cluster.ts';
 
 useNewClusters();
@@ -159,10 +157,10 @@ test('`enroll` and `doctor` say so when the servers cannot reach the advertised 
 test('an agent that was started before `enroll` logs that it is alone, and joins after a restart', async () => {
   const web = await hosts.add('web-1');
   mkdirSync(`${web.home}/etc`, { recursive: true });
-  web.agent = new ManagedProcess('web-1', [program, 'agent', ...web.flags]);
+  const alone = web.start(web.flags);
   await expect.poll(web.log).toMatch(/this agent is alone.*`rollcall enroll TOKEN`/);
   expect(await web.enroll(s1)).toMatch(/^0 .*Restart it/s);
-  await web.agent.stop();
+  await alone.stop();
   web.start();
   await expectState(s1, 'web-1', 'alive');
 });
@@ -185,7 +183,7 @@ describeWithPeers('with a wrong clock', ['faketime'], () => {
   test('a host that boots in 1970 names its clock', async () => {
     const web = await addHost('web-1');
     await web.agent!.stop();
-    web.start({
+    web.start(undefined, {
       LD_PRELOAD: libfaketime,
       FAKETIME: '@1970-01-02 00:00:00',
       FAKETIME_DONT_FAKE_MONOTONIC: '1',

@@ -8,8 +8,9 @@ import { join } from 'node:path';
 import { request } from 'undici';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Walkthrough } from '../docs/walkthrough.ts';
+import type { Ports } from '../launcher/host.ts';
 import { describeWithPeers } from '../peers.ts';
-import { freePorts, type Ports, run, type TestAgent, TestFleet } from './agents.ts';
+import { freePorts, run, type TestAgent, TestFleet } from './agents.ts';
 
 const guide = 'docs/how-to/set-up-a-cluster-by-hand.md#use-your-own-certificates-and-tokens';
 const patience = { timeout: 60_000, interval: 200 };

@@ -1,9 +1,8 @@
 /** `rollcall agent --init` and `--enroll-token-file` with real agents. The tests build on each other. */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, expect, test } from 'vitest';
-import { ManagedProcess } from '../../examples/demo/process.ts';
 import { formatJoinToken, parseJoinToken } from '../../proto/enrollment/join-token.ts';
-import { freePorts, program } from './agents.ts';
+import { freePorts } from './agents.ts';
 import { type EnrolledHost, EnrolledHosts } from './enrolled-hosts.ts';
 
 const hosts = new EnrolledHosts();
@@ -16,14 +15,9 @@ let token = '';
 
 afterAll(() => hosts.stop());
 
-function start(host: EnrolledHost, args: string[], settings: object = { log_level: 'info' }): ManagedProcess {
-  mkdirSync(`${host.home}/etc`, { recursive: true });
-  writeFileSync(`${host.home}/etc/agent.json`, JSON.stringify(settings));
-  host.agent = new ManagedProcess(host.name, [program, 'agent', ...args], {
-    HOME: host.home,
-    XDG_CONFIG_HOME: '',
-  });
-  return host.agent;
+function start(host: EnrolledHost, args: string[], settings: object = { log_level: 'info' }) {
+  host.configure(settings, 'agent.json');
+  return host.start(args);
 }
 
 function startServer(flags = server.flags) {

@@ -1,8 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts, program } from './agents.ts';
+import { program } from '../launcher/command.ts';
+import { Host } from '../launcher/host.ts';
+import { freePorts } from './agents.ts';
 
 /**
  * A module that makes the agent send a signal to itself when it opens its HTTP port. A signal from the test
@@ -22,18 +23,15 @@ test.each([
 ])('%s during the start of an agent takes effect after the start', async (signal, effect) => {
   const folder = mkdtempSync(`${tmpdir()}/signal-at-start-`);
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const { http, serf } = await freePorts();
-  const ports = { serf_lan: serf, http, dns: -1 };
-  const config = { node_name: 'web', data_dir: `${folder}/data`, bind_addr: '127.0.0.1', ports };
-  writeFileSync(`${folder}/agent.json`, JSON.stringify(config));
-  writeFileSync(`${folder}/signal.cjs`, signalAtListen(signal, http));
+  const ports = await freePorts();
+  writeFileSync(`${folder}/signal.cjs`, signalAtListen(signal, ports.http));
 
-  const args = ['--require', `${folder}/signal.cjs`, program, 'agent', '--config', `${folder}/agent.json`];
-  const agent = execa(process.execPath, args, { all: true, reject: false });
-  onTestFinished(() => void agent.kill('SIGKILL'));
-  for await (const line of agent.iterable({ from: 'all' }))
-    if (signal === 'SIGHUP' && line.includes(effect)) agent.kill('SIGTERM');
-  const { exitCode, all } = await agent;
-  expect(all).toMatch(new RegExp(`agent web started.*${effect}`, 's'));
-  expect(exitCode).toBe(0);
+  const command = [process.execPath, '--require', `${folder}/signal.cjs`, program];
+  const host = new Host('web', folder, { bind: '127.0.0.1', ports, command });
+  host.configure({});
+  const agent = host.start(host.flags);
+  onTestFinished(() => agent.kill());
+  await expect.poll(host.log).toMatch(new RegExp(`agent web started.*${effect}`, 's'));
+  if (signal === 'SIGHUP') agent.signal('SIGTERM');
+  expect(await agent.ended).toBe(0);
 });

@@ -2,45 +2,40 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ManagedProcess } from '../../examples/demo/process.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { LocalEvent } from '../../proto/schema/local-event.ts';
-import { freePorts, program, TestFleet, until } from './agents.ts';
+import { TestFleet, until } from './agents.ts';
 
 const blockedMs = 13_000;
 const block = `process.on('SIGUSR2', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ${blockedMs}));`;
 
 let fleet: TestFleet;
-let stalling: ManagedProcess | null = null;
 
 beforeEach(async () => {
   fleet = await TestFleet.create();
 });
 
-afterEach(async () => {
-  await stalling?.kill();
-  await fleet.stop();
-});
+afterEach(() => fleet.stop());
 
 test('an agent with a blocked main thread is reported by gossip and in the catalog, and not declared failed', async () => {
   const [server] = await fleet.startServers(1);
-  const ports = await freePorts();
   const hook = join(fleet.folder, 'block.mjs');
   await writeFile(hook, block);
-  stalling = new ManagedProcess('stalling', [
-    ...['--import', hook, program, 'agent', '--node', 'web', '--bind', '127.0.0.1'],
-    ...['--data-dir', join(fleet.folder, 'web'), '--join', server!.gossip, '--http-port', `${ports.http}`],
-    ...['--serf-port', `${ports.serf}`, '--server-port', `${ports.server}`, '--dns-port', `${ports.dns}`],
-  ]);
+  const stalling = await fleet.start(
+    'web',
+    ['--join', server!.gossip],
+    {},
+    { NODE_OPTIONS: `--import ${hook}` },
+  );
   const local = async () => (await server!.get<LocalEvent[]>('/v1/events/local?node=web')) ?? [];
   const log = async () => (await server!.get<HealthEvent[]>('/v1/events?after=0&node=web')) ?? [];
   const hasEvent = (events: readonly { Kind: string; Check: string }[], kind: string, check = '') =>
     events.some((event) => event.Kind === kind && event.Check === check);
   await until('web is in the catalog', async () => hasEvent(await log(), 'node.joined'));
   // The leader verifies a stall over this connection, and gossip may be faster.
-  await until('web is connected', () => stalling!.lines.some((line) => line.includes('connected to server')));
+  await until('web is connected', () => stalling.log().includes('connected to server'));
 
-  stalling.signal('SIGUSR2');
+  stalling.process.signal('SIGUSR2');
   const stalled = await until('gossip reports it', async () =>
     (await local()).find(({ Kind }) => Kind === 'agent.stalled'),
   );

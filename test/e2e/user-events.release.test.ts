@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ManagedProcess } from '../../examples/demo/process.ts';
 import type { LocalEvent } from '../../proto/schema/local-event.ts';
-import { program, run, type TestAgent, TestFleet, until } from './agents.ts';
+import { program } from '../launcher/command.ts';
+import { run, type TestAgent, TestFleet, until } from './agents.ts';
 
 const oldKey = Buffer.alloc(32, 7).toString('base64');
 

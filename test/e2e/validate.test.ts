@@ -1,15 +1,13 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the tests need this syntax in plain strings
 /** `rollcall validate` and the start of a real agent give the same verdict. */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { program } from '../launcher/command.ts';
+import { Host } from '../launcher/host.ts';
 import { freePort } from '../ports.ts';
-
-const main = fileURLToPath(new URL('../../dist/agent/cli/main.js', import.meta.url));
 
 let folder = '';
 let httpPort = 0;
@@ -29,7 +27,7 @@ function write(name: string, text: string, mode = 0o644): void {
 
 function rollcall(...args: string[]) {
   const env = { ...process.env, SYSTEMD_UNIT_PATH: join(folder, 'units') };
-  const { status, stdout, stderr } = spawnSync(process.execPath, [main, ...args], {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args], {
     cwd: folder,
     env,
     encoding: 'utf8',
@@ -73,23 +71,18 @@ test('the start, validate and reload accept notify on a client agent, and name a
   write('etc/notify.yaml', 'notify: {receivers: [{name: ops, type: slack, url: "https://example.com/"}]}');
   write('etc/checks.conf', '');
   const warnings = /notify: has no effect.*checks.conf: warning: is skipped/s;
-  const agent = spawn(process.execPath, [main, 'agent', '--config', 'etc', '--data-dir', 'data'], {
-    cwd: folder,
-  });
-  const ended = once(agent, 'exit');
-  let log = '';
-  for (const stream of [agent.stdout, agent.stderr]) stream.on('data', (data) => (log += data));
+  const host = new Host('web', folder);
+  const agent = host.start(['--config', `${folder}/etc`, '--data-dir', `${folder}/data`]);
   try {
-    await expect.poll(() => log, { timeout: 30_000 }).toContain('started');
-    expect(log).toMatch(warnings);
+    await expect.poll(host.log, { timeout: 30_000 }).toContain('started');
+    expect(host.log()).toMatch(warnings);
     const acceptance = { status: 0, text: expect.stringMatching(warnings) };
     expect(rollcall('validate', 'etc', '--data-dir', 'data')).toEqual(acceptance);
     expect(rollcall('reload', '--http-addr', `127.0.0.1:${httpPort}`)).toEqual(acceptance);
     // The port belongs to the agent of another data directory.
     expect(rollcall('validate', 'etc', '--data-dir', 'other').text).toContain('the port is in use');
   } finally {
-    agent.kill('SIGKILL');
-    await ended;
+    await agent.kill();
   }
 });
 

@@ -596,7 +596,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     const receivers = [{ ...hook, timeout: '20s', default: false }, phone];
     await writeFile(file, JSON.stringify({ targets: edited, notify: { receivers } }));
     expect((await asAdmin('apply', '--for-page', file)).out).toBe('No differences (5 unchanged).\n');
-    expect(applied.out + applied.error + (await asAdmin('export')).out + agent.log).not.toContain('T0KEN');
+    expect(applied.out + applied.error + (await asAdmin('export')).out + agent.log()).not.toContain('T0KEN');
   });
 
   test('an administrator closes the gaps that the overview lists, and adds and removes a person', async () => {

@@ -37,7 +37,7 @@ test('the launcher script starts an agent with the flags that save memory', asyn
   cpSync(new URL('../../agent/package/rollcall', import.meta.url), `${cwd}/rollcall`);
   writeFileSync(`${cwd}/node`, '#!/bin/sh\necho "$MALLOC_MMAP_THRESHOLD_" "$@"', { mode: 0o755 });
   const { stdout } = await promisify(execFile)('./rollcall', ['agent', '--server'], { cwd });
-  expect(stdout).toContain([mallocEnvOfService().MALLOC_MMAP_THRESHOLD_, ...launcherFlagsOf(true)].join(' '));
+  expect(stdout).toContain([mallocEnvOfService().MALLOC_MMAP_THRESHOLD_, ...launcherFlagsOf()].join(' '));
   expect(stdout).toContain(' --disable-sigusr1 ');
   expect(stdout).toContain('main.js agent --server\n');
 });

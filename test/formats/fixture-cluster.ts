@@ -3,8 +3,8 @@
  * compare.
  */
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import type { Ports } from '../e2e/agents.ts';
 import type { EnrolledHost } from '../e2e/enrolled-hosts.ts';
+import type { Ports } from '../launcher/host.ts';
 
 /**
  * The file `expected.json` of a release. Later releases may add keys to it, but must be able to read the

@@ -1,7 +1,8 @@
 /** The real command line of Consul as a client of an agent. `.ci/install-consul` gets the program. */
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { program as rollcallProgram, run, type TestAgent, TestFleet } from '../e2e/agents.ts';
+import { run, type TestAgent, TestFleet } from '../e2e/agents.ts';
+import { program as rollcallProgram } from '../launcher/command.ts';
 import { describeWithPeers, findProgram } from '../peers.ts';
 
 const program = findProgram('consul');

@@ -1,13 +1,10 @@
 /** A rollcall server outside the cluster, with the default routes and a webhook that records what is told. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { openSync } from 'node:fs';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, beforeEach, expect, vi } from 'vitest';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { run } from '../hosts/commands.ts';
 import { documentedCommand } from '../hosts/documents.ts';
 import { HttpServer } from '../http/server.ts';
+import { Host } from '../launcher/host.ts';
 import { folder, guide, printPods, shell } from './kubectl.ts';
 
 const home = `${folder}/state/server`;
@@ -34,7 +31,13 @@ interface Check {
 export class Server {
   /** The notifications that no step has expected yet, each with a line such as `firing node-1 host-disks:/`. */
   readonly #told: { line: string; text: string }[] = [];
-  #process: ChildProcess | undefined;
+  readonly #host = new Host('server', home, {
+    bind: '10.66.0.1',
+    prefix: ['setpriv', '--pdeathsig', 'KILL'],
+    command: [program],
+    output: { file: `${folder}/logs/server.log` },
+    operator: 'self',
+  });
 
   /** Call it once, at the top of a file. The server starts before the first step. */
   constructor() {
@@ -48,11 +51,10 @@ export class Server {
     });
     beforeAll(async () => {
       await webhook.listen({ port: 8080 });
-      await mkdir(`${home}/config`, { recursive: true });
-      await writeFile(`${home}/config/settings.yaml`, settings);
+      await mkdir(`${home}/etc`, { recursive: true });
+      await writeFile(`${home}/etc/settings.yaml`, settings);
       await shell(`dpkg --extract dist/package/rollcall_*.deb '${home}'`);
-      const folders = ['--config', `${home}/config`, '--data-dir', `${home}/data`];
-      await this.rollcall('init', '--node', 'server', '--bind', '10.66.0.1', ...folders);
+      await this.#host.setUp('init');
       await this.start();
     });
     beforeEach(({ onTestFailed }) => onTestFailed(printPods));
@@ -63,19 +65,17 @@ export class Server {
   }
 
   async start(): Promise<void> {
-    const log = openSync(`${folder}/logs/server.log`, 'a');
-    const command = [program, 'agent', '--config', `${home}/config`];
-    this.#process = spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { stdio: ['ignore', log, log] });
+    this.#host.start();
     // Vitest allows no `expect.poll` in a hook.
     await vi.waitFor(async () => expect(await this.nodeIds()).toHaveProperty('server'), 120_000);
   }
 
   async kill(): Promise<void> {
-    if (this.#process?.kill('SIGKILL')) await once(this.#process, 'exit');
+    await this.#host.agent?.kill();
   }
 
   rollcall(...words: string[]): Promise<string> {
-    return run([program, ...words], { env: { XDG_CONFIG_HOME: home } });
+    return this.#host.outputOf(...words);
   }
 
   /** Creates the guide's join token for the site `prod`. */
@@ -100,12 +100,12 @@ export class Server {
 
   /** Resolves with the id of each host and site in the catalog, by its name. */
   async nodeIds(): Promise<Record<string, string>> {
-    const nodes = await this.#get<{ Node: string; ID: string }[]>('/v1/catalog/nodes');
+    const nodes = await this.#host.api<{ Node: string; ID: string }[]>('/v1/catalog/nodes');
     return Object.fromEntries(nodes.map(({ Node, ID }) => [Node, ID]));
   }
 
   checks(node: string): Promise<Check[]> {
-    return this.#get(`/v1/health/node/${node}`);
+    return this.#host.api(`/v1/health/node/${node}`);
   }
 
   /** Waits until a check of a host or site has this status, and resolves with its output. */
@@ -121,13 +121,6 @@ export class Server {
 
   /** Resolves with the events that match a query such as `node=node-1`. */
   events(query: string): Promise<HealthEvent[]> {
-    return this.#get(`/v1/events?after=0&limit=1000&${query}`);
-  }
-
-  async #get<Body>(path: string): Promise<Body> {
-    const token = (await readFile(`${home}/config/operator.token`, 'utf8')).trim();
-    const response = await fetch(`http://127.0.0.1:8500${path}`, { headers: { 'X-Consul-Token': token } });
-    if (!response.ok) throw new Error(`${path}: ${await response.text()}`);
-    return (await response.json()) as Body;
+    return this.#host.api(`/v1/events?after=0&limit=1000&${query}`);
   }
 }

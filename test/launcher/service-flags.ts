@@ -23,13 +23,10 @@ export function nodeFlagsOfService(checkout = ownCheckout): string[] {
   return words.slice(1, programAt);
 }
 
-/** Returns the flags that the launcher script of the packages gives an agent. Up to 1.4, they depended on `isServer`. */
-export function launcherFlagsOf(isServer: boolean, checkout = ownCheckout): string[] {
+/** Returns the flags that the launcher script of the packages gives an agent. */
+export function launcherFlagsOf(checkout = ownCheckout): string[] {
   const launcher = readFileSync(join(checkout, 'agent/package/rollcall'), 'utf8');
-  const lines = launcher.matchAll(
-    new RegExp(`^(?:common|small|${isServer ? 'server' : 'client'})_flags='(.*)'$`, 'gm'),
-  );
-  return [...lines].flatMap(([, words]) => words!.split(' '));
+  return /^common_flags='(.*)'$/m.exec(launcher)![1]!.split(' ');
 }
 
 /** The variables of the service that change the memory of an agent. */

@@ -7,27 +7,20 @@
  * Each host is a network namespace. A veth pair without a peer outside stands for a container, or for a VPN.
  */
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { Host } from '../launcher/host.ts';
 import { prepareNamespaces } from './namespaces.ts';
 
-const main = fileURLToPath(new URL('../../dist/agent/cli/main.js', import.meta.url));
 const waitMs = 90_000;
 
-class Host {
-  readonly name: string;
-  readonly #folders: readonly string[];
-  #agent: ChildProcess | undefined;
-  log = '';
-
+class NetworkHost extends Host {
   /** `eth0` is connected to all other hosts. */
   constructor(name: string, ...commands: string[]) {
-    this.name = name;
-    this.#folders = ['--config', `/run/${name}/etc`, '--data-dir', `/run/${name}/data`];
+    super(name, `/run/${name}`, { prefix: ['ip', 'netns', 'exec', name] });
     mkdirSync(`/run/${name}/etc`, { recursive: true });
+    hosts.push(this);
     ip(`netns add ${name}`, `link add ${name} master lan up type veth peer name eth0 netns ${name}`);
     this.ip('link set lo up', 'link set eth0 up', ...commands);
   }
@@ -36,44 +29,29 @@ class Host {
     ip(...commands.map((command) => `-n ${this.name} ${command}`));
   }
 
-  /** Standard output and standard error, whatever the exit code is. */
-  rollcall(...args: string[]): string {
-    const { stdout, stderr } = spawnSync('ip', this.#command(args), { encoding: 'utf8' });
-    return stdout + stderr;
-  }
-
-  setUp(...args: string[]): string {
-    return this.rollcall(...args, '--node', this.name, ...this.#folders);
-  }
-
-  async start(): Promise<void> {
-    this.log = '';
-    this.#agent = spawn('ip', this.#command(['agent', ...this.#folders]));
-    for (const stream of [this.#agent.stdout!, this.#agent.stderr!]) {
-      stream.on('data', (data) => {
-        this.log += data;
-        process.stdout.write(`${this.name}: ${data}`);
-      });
-    }
-    await until(`${this.name} starts`, () => this.log.includes('this host advertises'));
+  async startAndWait(): Promise<void> {
+    this.start();
+    await until(`${this.name} starts`, () => this.log().includes('this host advertises'));
   }
 
   async stop(): Promise<void> {
-    this.#agent!.kill('SIGTERM');
-    assert.deepEqual(await once(this.#agent!, 'exit'), [0, null]);
-  }
-
-  #command(args: readonly string[]): string[] {
-    return ['netns', 'exec', this.name, 'env', `HOME=/run/${this.name}`, process.execPath, main, ...args];
+    await this.agent!.kill('SIGTERM');
+    assert.equal(await this.agent!.ended, 0);
   }
 }
+
+const hosts: Host[] = [];
+// The logs of the agents explain a failure.
+process.once('exit', () => {
+  for (const { name, agent, log } of hosts) if (agent) console.log(`The log of ${name}:\n${log()}`);
+});
 
 function ip(...commands: string[]): void {
   for (const command of commands) execFileSync('ip', command.split(' '));
 }
 
-async function until(what: string, isDone: () => boolean): Promise<void> {
-  for (const endMs = performance.now() + waitMs; !isDone(); await pause(500))
+async function until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
+  for (const endMs = performance.now() + waitMs; !(await isDone()); await pause(500))
     assert(performance.now() < endMs, `expected that ${what}`);
   console.log(`ok: ${what}`);
 }
@@ -150,18 +128,23 @@ const cases: ReadonlyArray<readonly [commands: string[], join: string[], ...expe
   ],
 ];
 
-function testChoices(): void {
+async function testChoices(): Promise<void> {
   for (const [index, [commands, join, ...expected]] of cases.entries()) {
-    const host = new Host(`case${index}`, ...commands);
-    const output = host.setUp('config', 'explain', ...join.flatMap((server) => ['--join', server]));
+    const host = new NetworkHost(`case${index}`, ...commands);
+    const output = await host.run(
+      'config',
+      'explain',
+      ...host.flags,
+      ...join.flatMap((server) => ['--join', server]),
+    );
     for (const pattern of expected) assert.match(output, pattern);
     console.log(`ok: case ${index}`);
   }
 }
 
 async function expectMembers(asked: Host, ...members: string[]): Promise<void> {
-  await until(`${asked.name} lists ${members.join(', ')}`, () => {
-    const table = asked.rollcall('members');
+  await until(`${asked.name} lists ${members.join(', ')}`, async () => {
+    const table = await asked.run('members');
     return members.every((member) =>
       new RegExp(`${member}:8301 +alive`).test(table.replaceAll(/[[\]]/g, '')),
     );
@@ -169,20 +152,23 @@ async function expectMembers(asked: Host, ...members: string[]): Promise<void> {
 }
 
 async function testChangingNetwork(): Promise<void> {
-  const server = new Host('server', ...containerBridge('apps', '172.17.0.1/16'), ...uplink(10));
-  const init = JSON.parse(server.setUp('init', '--format', 'json'));
+  const server = new NetworkHost('server', ...containerBridge('apps', '172.17.0.1/16'), ...uplink(10));
+  const init = JSON.parse(await server.setUp('init', '--format', 'json'));
   assert.deepEqual([init.Address, init.Interface], ['203.0.113.10', 'eth0']);
   server.ip(...fullTunnel);
-  await server.start();
-  assert.match(server.log, /advertises 203.0.113.10 \(eth0\), because it has advertised that address before/);
-
-  const client = new Host('client', ...uplink(11));
+  await server.startAndWait();
   assert.match(
-    client.setUp('enroll', init.ClientToken),
+    server.log(),
+    /advertises 203.0.113.10 \(eth0\), because it has advertised that address before/,
+  );
+
+  const client = new NetworkHost('client', ...uplink(11));
+  assert.match(
+    await client.setUp('enroll', init.ClientToken),
     /advertises 203.0.113.11 \(eth0\), because its route/,
   );
   client.ip(...containerBridge('apps', '10.88.0.1/16'));
-  await client.start();
+  await client.startAndWait();
   await expectMembers(server, '203.0.113.10', '203.0.113.11');
 
   console.log('The client gets a new address while it runs.');
@@ -194,13 +180,13 @@ async function testChangingNetwork(): Promise<void> {
   await expectMembers(client, '203.0.113.13');
   await server.stop();
   server.ip('addr del 203.0.113.13/24 dev eth0', ...uplink(14));
-  await server.start();
+  await server.startAndWait();
   await expectMembers(client, '203.0.113.14');
 
   console.log('The client starts before it has an address, and then gets a new one.');
   await client.stop();
   client.ip('addr del 203.0.113.12/24 dev eth0');
-  await client.start();
+  await client.startAndWait();
   client.ip(...uplink(15));
   await expectMembers(client, '203.0.113.14', '203.0.113.15');
   await Promise.all([client.stop(), server.stop()]);
@@ -208,17 +194,20 @@ async function testChangingNetwork(): Promise<void> {
 
 async function testIPv6Only(): Promise<void> {
   const address = (last: number) => [`addr add fd00::${last}/64 dev eth0 nodad`];
-  const [server, client] = [new Host('server6', ...address(1)), new Host('client6', ...address(2))];
-  const init = JSON.parse(server.setUp('init', '--format', 'json'));
-  await server.start();
-  assert.match(client.setUp('enroll', init.ClientToken), /advertises fd00::2 /);
-  await client.start();
+  const [server, client] = [
+    new NetworkHost('server6', ...address(1)),
+    new NetworkHost('client6', ...address(2)),
+  ];
+  const init = JSON.parse(await server.setUp('init', '--format', 'json'));
+  await server.startAndWait();
+  assert.match(await client.setUp('enroll', init.ClientToken), /advertises fd00::2 /);
+  await client.startAndWait();
   await expectMembers(client, 'fd00::1', 'fd00::2');
   await Promise.all([client.stop(), server.stop()]);
 }
 
 prepareNamespaces();
 ip('link add lan up type bridge');
-testChoices();
+await testChoices();
 await testChangingNetwork();
 await testIPv6Only();

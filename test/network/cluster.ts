@@ -109,7 +109,7 @@ export class Cluster {
     const command =
       this.product === 'consul'
         ? [consul, 'agent', `-config-file=${file}`]
-        : [process.execPath, ...launcherFlagsOf(servers.includes(host)), rollcall, 'agent', '-c', file];
+        : [process.execPath, ...launcherFlagsOf(), rollcall, 'agent', '-c', file];
     const log = openSync(join(this.#logFolder, `${host}.log`), 'a');
     const child = spawn('ip', ['netns', 'exec', this.network.namespace(host), ...command], {
       stdio: ['ignore', log, log],

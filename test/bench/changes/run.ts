@@ -23,13 +23,14 @@ import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { CountingWebhook } from '../../e2e/counting-webhook.ts';
+import { Program } from '../../launcher/program.ts';
 import { launcherFlagsOf } from '../../launcher/service-flags.ts';
 import { type Agent, Cluster, host } from '../consul/cluster.ts';
 import { Catalog } from '../large-catalog/catalog.ts';
 import type { Block } from '../support/block-meter.ts';
 import { cpuMs, machineLine, median, quantile, rssMiB } from '../support/figures.ts';
 import { send } from '../support/http-request.ts';
-import { Program, temporaryFolder, until } from '../support/program.ts';
+import { temporaryFolder, until } from '../support/program.ts';
 import { withoutTypes } from '../support/without-types.ts';
 import { healAfterMs, type Result, Workload } from './workload.ts';
 
@@ -227,12 +228,7 @@ async function measureBare(report: Run['report']): Promise<void> {
   const [logs, port] = [mkdtempSync(`${folder}/`), Number(values.port)];
   const file = withoutTypes(new URL('bare-server.ts', import.meta.url));
   const start = (...ports: number[]) =>
-    new Program(process.execPath, [
-      ...launcherFlagsOf(false),
-      file,
-      `${logs}/${ports[0]}`,
-      ...ports.map(String),
-    ]);
+    new Program(process.execPath, [...launcherFlagsOf(), file, `${logs}/${ports[0]}`, ...ports.map(String)]);
   const programs = [start(port + 1), start(port + 2)];
   await pause(2_000);
   programs.unshift(start(port, port + 1, port + 2));
@@ -242,7 +238,7 @@ async function measureBare(report: Run['report']): Promise<void> {
   const workload = new Workload(new Catalog(Number(values.nodes), 100), port);
   await workload.run(perSecond, Number(values['warm-up']) * 1_000);
   await measureCpu(workload, programs, report);
-  await Promise.all(programs.map((program) => program.stop()));
+  await Promise.all(programs.map((program) => program.kill()));
 }
 
 const chosen = values.rows.split(',');

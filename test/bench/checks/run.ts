@@ -31,10 +31,11 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { Program } from '../../launcher/program.ts';
 import { launcherFlagsOf } from '../../launcher/service-flags.ts';
 import { Cluster, put } from '../consul/cluster.ts';
 import { childrenCpuMs, cpuMs, machineLine, median, privateMiB, rssMiB } from '../support/figures.ts';
-import { Program, temporaryFolder } from '../support/program.ts';
+import { temporaryFolder } from '../support/program.ts';
 import { withoutTypes } from '../support/without-types.ts';
 import { startGroupRecorder } from './key-exchange.ts';
 import { sumOverTree } from './process-tree.ts';
@@ -100,7 +101,7 @@ async function start(product: string, at: number): Promise<Started> {
     const file = join(folder, `${product}.json`);
     writeFileSync(file, JSON.stringify(checks));
     const bare = withoutTypes(new URL('bare.ts', import.meta.url));
-    const program = new Program(process.execPath, [...launcherFlagsOf(false), bare, file, product]);
+    const program = new Program(process.execPath, [...launcherFlagsOf(), bare, file, product]);
     return { program, failing: async () => 0 };
   }
   const cluster = new Cluster(
@@ -179,5 +180,5 @@ for (const [at, result] of results.entries()) {
   process.exitCode = 1;
 }
 // Node.js writes a profile when it exits.
-if (values.profile !== undefined) await Promise.all(started.map(({ program }) => program.stop('SIGTERM')));
+if (values.profile !== undefined) await Promise.all(started.map(({ program }) => program.kill('SIGTERM')));
 process.exit();

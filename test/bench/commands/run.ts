@@ -16,12 +16,13 @@
  */
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { Host } from '../../launcher/host.ts';
 import { ownCheckout } from '../../launcher/service-flags.ts';
 import { childrenCpuMs, machineLine, median } from '../support/figures.ts';
-import { Program, temporaryFolder, until } from '../support/program.ts';
+import { temporaryFolder, until } from '../support/program.ts';
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;
 const { values, positionals } = parseArgs({
@@ -72,11 +73,9 @@ const settings = {
     status: at === 0 ? 'critical' : 'passing',
   })),
 };
-writeFileSync(join(folder, 'etc/bench.json'), JSON.stringify(settings));
-const server = new Program(process.execPath, [
-  join(ownCheckout, 'dist/agent/cli/main.js'),
-  ...['agent', '--config', join(folder, 'etc'), '--log-level', 'error'],
-]);
+const host = new Host('server-1', folder, { output: 'show' });
+host.configure({ ...settings, log_level: 'error' });
+const server = host.start();
 await until('the problem of the first check', async () => {
   return rollcall('problems', '--http-addr', address).includes('job-0') || undefined;
 });
@@ -121,4 +120,4 @@ for (const [connection, options] of Object.entries(connections)) {
     console.log(`${row}: ${own!.ms.toFixed(0)} ms (${own!.cpuMs.toFixed(0)} ms); ${compared.join('; ')}`);
   }
 }
-await server.stop();
+await server.kill();

@@ -5,13 +5,15 @@
  * `CHECKOUT_NODE` is the path of the Node.js for that checkout; default: this one.
  */
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { launcherFlagsOf, mallocEnvOfService, ownCheckout } from '../../launcher/service-flags.ts';
+import { packagedCommand } from '../../launcher/command.ts';
+import { Host } from '../../launcher/host.ts';
+import type { Program } from '../../launcher/program.ts';
+import { ownCheckout } from '../../launcher/service-flags.ts';
 import { machineLine, median } from '../support/figures.ts';
-import { Program, until } from '../support/program.ts';
+import { until } from '../support/program.ts';
 import type { LoadResult } from '../support/raw-client.ts';
 
 const consul = process.env.CONSUL ?? 'consul';
@@ -22,6 +24,7 @@ const portsPerAgent = 4;
 export const host = '127.0.0.1';
 
 export interface Agent {
+  readonly host: Host;
   readonly program: Program;
   /** Port of the HTTP API. */
   readonly port: number;
@@ -63,7 +66,7 @@ export class Cluster {
 
   /** Starts an agent again that has ended. */
   restart(agent: Agent): void {
-    this.#agents[this.#agents.indexOf(agent)] = { ...agent, program: agent.program.startAgain() };
+    this.#agents[this.#agents.indexOf(agent)] = { ...agent, program: agent.host.restart() };
   }
 
   get clients(): readonly Agent[] {
@@ -95,16 +98,15 @@ export class Cluster {
   }
 
   async stop(): Promise<void> {
-    await Promise.all(this.#agents.map(({ program }) => program.stop()));
+    await Promise.all(this.#agents.map(({ program }) => program.kill()));
   }
 
   #spawn(server: boolean, settings: object = {}): Agent {
     const port = this.#firstPort + portsPerAgent * this.#agents.length;
     const isConsul = this.name === 'consul';
-    const file = join(this.#folder, `${port}.json`);
     const config = {
       node_name: `n${port}`,
-      data_dir: join(this.#folder, `${port}`),
+      data_dir: join(this.#folder, `${port}`, 'data'),
       ...(server ? { server, bootstrap_expect: this.#servers } : {}),
       bind_addr: host,
       ports: {
@@ -121,17 +123,13 @@ export class Cluster {
       ...(isConsul && { disable_update_check: true, performance: { raft_multiplier: 1 } }),
       ...settings,
     };
-    writeFileSync(file, JSON.stringify(config));
-    const { tree = ownCheckout, nodeFlags = [] } = this.#options;
-    const rollcall = join(tree, 'dist/agent/cli/main.js');
-    const program = isConsul
-      ? new Program(consul, ['agent', `-config-file=${file}`])
-      : new Program(
-          (tree !== ownCheckout && process.env.CHECKOUT_NODE) || process.execPath,
-          [...launcherFlagsOf(server, tree), ...nodeFlags, rollcall, 'agent', '-c', file],
-          { ...process.env, ...mallocEnvOfService(tree) },
-        );
-    const agent = { program, port, dnsPort: port + 3 };
+    const { tree = ownCheckout, nodeFlags } = this.#options;
+    const node = tree === ownCheckout ? undefined : process.env.CHECKOUT_NODE;
+    const command = isConsul ? [consul] : packagedCommand(tree, nodeFlags, node);
+    const own = new Host(config.node_name, join(this.#folder, `${port}`), { command, output: 'show' });
+    own.configure(config);
+    const program = own.start([isConsul ? '-config-dir' : '--config', `${own.home}/etc`]);
+    const agent = { host: own, program, port, dnsPort: port + 3 };
     this.#agents.push(agent);
     return agent;
   }

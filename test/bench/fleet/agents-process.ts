@@ -1,7 +1,7 @@
 /** The driver's side of a process of `agents-main.ts`. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { endWithBenchmark } from '../support/program.ts';
+import { endWithThisProcess } from '../../launcher/program.ts';
 import type { FromProcess, ToProcess, Usage } from './messages.ts';
 
 export class AgentsProcess {
@@ -40,7 +40,7 @@ export class AgentsProcess {
       execArgv: this.#nodeFlags,
     });
     this.#child = child;
-    endWithBenchmark(child);
+    endWithThisProcess(child);
     child.on('exit', (code, signal) => {
       if (this.#child !== child || !this.isRunning) return;
       this.isRunning = false;

@@ -40,7 +40,7 @@ export class Fleet {
     const ports = [0, 2, 4].map((offset) => options.port + offset);
     this.urls = ports.map((port) => `http://127.0.0.1:${port}`);
     this.servers = ports.map((http, at) =>
-      this.#process(`server-${at}`, launcherFlagsOf(true), {
+      this.#process(`server-${at}`, launcherFlagsOf(), {
         ...options.serverConfig,
         server: true,
         bootstrap_expect: ports.length,

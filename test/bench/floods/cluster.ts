@@ -1,16 +1,13 @@
 /** An enrolled cluster of real processes, which starts from the same files for each flood. */
-import { execFile } from 'node:child_process';
-import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { fingerprintOf } from '../../../proto/enrollment/join-token.ts';
 import { RemoteDialer } from '../../../proto/remote/dialer.ts';
-import { launcherFlagsOf } from '../../launcher/service-flags.ts';
-import { Program, temporaryFolder, until } from '../support/program.ts';
+import { packagedCommand } from '../../launcher/command.ts';
+import { joinTokenIn, Host as Launcher } from '../../launcher/host.ts';
+import { temporaryFolder, until } from '../support/program.ts';
 import { type Host, type Hosts, ports } from './flood.ts';
 
-const program = fileURLToPath(new URL('../../../dist/agent/cli/main.js', import.meta.url));
 const folder = temporaryFolder();
 const [current, saved] = [join(folder, 'current'), join(folder, 'saved')];
 /** Several benchmarks can run at the same time, each with its own addresses. */
@@ -26,23 +23,29 @@ export const hosts: Hosts = {
   witness: hostOf('witness', 3),
   latecomer: hostOf('latecomer', 4),
 };
-const running = new Map<Host, Program>();
+const launchers = new Map<Host, Launcher>();
+for (const host of Object.values(hosts) as Host[]) {
+  const { name, home, address } = host;
+  const options = { bind: address, client: address, command: packagedCommand(), output: 'show' } as const;
+  launchers.set(
+    host,
+    new Launcher(name, home, { ...options, operator: launchers.get(hosts.server) ?? 'self' }),
+  );
+}
 
 /** Runs `init` and `enroll`, and saves the files of all hosts. */
 export async function enrollHosts(): Promise<void> {
   const { server, ...clients } = hosts;
-  const [token] = /rollcall1-client-\S+/.exec(await setUp(server, 'init'))!;
+  const token = joinTokenIn(await setUp(server, 'init'), 'client');
   startAgent(server);
   await Promise.all(Object.values(clients).map((host) => setUp(host, 'enroll', token, '--wait', '60s')));
-  await running.get(server)!.stop('SIGTERM');
+  await launchers.get(server)!.agent!.kill('SIGTERM');
   cpSync(current, saved, { recursive: true });
 }
 
-async function setUp({ name, address, home }: Host, ...args: string[]): Promise<string> {
-  const folders = ['--config', `${home}/etc`, '--data-dir', `${home}/data`];
-  const flags = [...folders, '--node', name, '--bind', address, '--client', address];
-  const env = { HOME: home };
-  const { stdout } = await promisify(execFile)(process.execPath, [program, ...args, ...flags], { env });
+async function setUp(host: Host, ...args: string[]): Promise<string> {
+  const { name, address, home } = host;
+  const output = await launchers.get(host)!.setUp(...args);
   const certificates = `${home}/data/enrollment`;
   const isServer = name === hosts.server.name;
   const config = {
@@ -57,8 +60,8 @@ async function setUp({ name, address, home }: Host, ...args: string[]): Promise<
     status_page: { groups: [{ name: 'Hosts', services: [{ node: 'server' }] }] },
     checks: [{ id: 'probe', name: 'probe', ttl: '1h', status: 'passing' }],
   };
-  writeFileSync(`${home}/etc/floods.json`, JSON.stringify(config));
-  return stdout;
+  launchers.get(host)!.configure({ ...config, log_level: 'error' });
+  return output;
 }
 
 /**
@@ -75,7 +78,7 @@ export async function startCluster(): Promise<void> {
 }
 
 export async function stopCluster(): Promise<void> {
-  await Promise.all([...running.values()].map((agent) => agent.stop()));
+  await Promise.all(launchers.values().map(({ agent }) => agent?.kill()));
 }
 
 /** Resolves when the check of the host is in the catalog, which needs gossip and an RPC connection. */
@@ -86,8 +89,7 @@ export async function startAndRegister(host: Host): Promise<void> {
 }
 
 function startAgent(host: Host): void {
-  const args = [program, 'agent', '--config', `${host.home}/etc`, '--log-level', 'error'];
-  running.set(host, new Program(process.execPath, [...launcherFlagsOf(host === hosts.server), ...args]));
+  launchers.get(host)!.start();
 }
 
 /** Rejects unless a caller that knows the CA gets through the handshakes of the remote port. */
@@ -100,19 +102,15 @@ export async function dialRemotePort(): Promise<void> {
 }
 
 export function pidOf(host: Host): number {
-  return running.get(host)!.pid;
+  return launchers.get(host)!.agent!.pid;
 }
 
 /** The token with all rights. */
 export function operatorHeaders(): Record<string, string> {
-  return { 'X-Consul-Token': readFileSync(`${hosts.server.home}/etc/operator.token`, 'utf8').trim() };
+  return launchers.get(hosts.server)!.headers;
 }
 
 /** Sends a request with the operator's token, and returns the body. Rejects unless the status is 200. */
-export async function call({ address }: Host, method: string, path: string): Promise<string> {
-  const options = { method, headers: operatorHeaders(), signal: AbortSignal.timeout(15_000) };
-  const response = await fetch(`http://${address}:${ports.http}${path}`, options);
-  const body = await response.text();
-  if (response.status !== 200) throw new Error(`${method} ${path}: ${response.status} ${body}`);
-  return body;
+export async function call(host: Host, method: string, path: string): Promise<string> {
+  return (await launchers.get(host)!.request(path, { method, signal: AbortSignal.timeout(15_000) })).text();
 }

@@ -16,8 +16,8 @@ import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '../../../proto/errors.ts';
+import { endWithThisProcess } from '../../launcher/program.ts';
 import { machineLine, median, rssMiB } from '../support/figures.ts';
-import { endWithBenchmark } from '../support/program.ts';
 import {
   call,
   dialRemotePort,
@@ -87,7 +87,7 @@ async function measure(name: string): Promise<boolean> {
   }, 20);
   const main = fileURLToPath(new URL('flood-main.ts', import.meta.url));
   const flood = spawn(process.execPath, [main, name, JSON.stringify(hosts)], { stdio: 'inherit' });
-  endWithBenchmark(flood);
+  endWithThisProcess(flood);
   const misses: string[] = [];
   const noteMiss = (what: string) => (error: unknown) => void misses.push(`${what} (${messageOf(error)})`);
 

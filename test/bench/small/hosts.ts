@@ -1,10 +1,11 @@
 /** One server and its agents, each with its own folders and address, set up with `init` and `enroll`. */
-import { execFile, execSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { execSync } from 'node:child_process';
+import { copyFileSync, mkdirSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { Host, joinTokenIn } from '../../launcher/host.ts';
+import { Program } from '../../launcher/program.ts';
 import type { Installed } from '../support/packages.ts';
-import { Program, temporaryFolder, until } from '../support/program.ts';
+import { temporaryFolder, until } from '../support/program.ts';
 import { provideSystemctl } from '../support/systemctl.ts';
 
 let hostCount = 0;
@@ -13,7 +14,7 @@ let hostCount = 0;
 async function addHost(launcher: string, isServer: boolean) {
   const number = ++hostCount;
   const [home, address] = [temporaryFolder(), `10.53.${number}.2`];
-  const node = [launcher];
+  const prefix = [];
   if (isServer) execSync(`ip address add ${address} dev lo`);
   else {
     const { pid } = new Program('unshare', ['--net', 'sleep', 'infinity']);
@@ -23,66 +24,59 @@ async function addHost(launcher: string, isServer: boolean) {
       ip address add 10.53.${number}.1/24 dev v${number}
       nsenter -t ${pid} -n sh -ec 'ip link set lo up; ip link set eth0 up; ip address add ${address}/24 dev eth0
         ip route add default via 10.53.${number}.1'`);
-    node.unshift('nsenter', '-t', `${pid}`, '-n');
+    prefix.push('nsenter', '-t', `${pid}`, '-n');
   }
   const runtime = join(temporaryFolder('/dev/shm'), 'rollcall');
-  for (const folder of [runtime, `${home}/etc`]) mkdirSync(folder);
-  const client = isServer ? address : '127.0.0.1';
-  const env = { ...process.env, HOME: home, ROLLCALL_HTTP_ADDR: client };
-  const run = async (...args: string[]) =>
-    (await promisify(execFile)(node[0]!, [...node.slice(1), ...args], { env })).stdout;
-  const folders = ['--config', `${home}/etc`, '--data-dir', `${home}/data`];
-  return {
-    name: `host-${number}`,
-    home,
-    address,
-    run,
-    setUp: (...args: string[]) => run(...args, ...folders, '--node', `host-${number}`, '--client', client),
-    // Because of the watchdog of the systemd unit, an agent starts `systemd-notify` every 30 s.
-    start: () =>
-      new Program(node[0]!, [...node.slice(1), 'agent', '--config', `${home}/etc`, '--log-level', 'error'], {
-        ...env,
-        UV_THREADPOOL_SIZE: '5',
-        RUNTIME_DIRECTORY: runtime,
-        NOTIFY_SOCKET: join(home, 'unused'),
-        WATCHDOG_USEC: '120000000',
-      }).pid,
+  mkdirSync(runtime);
+  const host = new Host(`host-${number}`, home, {
+    client: isServer ? address : '127.0.0.1',
+    prefix,
+    command: [launcher],
+    output: 'show',
+    operator: 'self',
+  });
+  // Because of the watchdog of the systemd unit, an agent starts `systemd-notify` every 30 s.
+  const env = {
+    UV_THREADPOOL_SIZE: '5',
+    RUNTIME_DIRECTORY: runtime,
+    NOTIFY_SOCKET: join(home, 'unused'),
+    WATCHDOG_USEC: '120000000',
   };
+  const start = (defaultChecks: string) => {
+    copyFileSync(defaultChecks, `${home}/etc/checks.yaml`);
+    return Object.assign(host, {
+      pid: host.start(['--config', `${home}/etc`, '--log-level', 'error'], env).pid,
+    });
+  };
+  return { host, address, start };
 }
 
 /** Starts a server with the default checks. `startAgent` enrolls a `client` or `remote` agent, and starts it. */
 export async function startCluster({ launcher, defaultChecks }: Installed) {
   provideSystemctl();
   execSync('ip link set lo up && echo 1 >/proc/sys/net/ipv4/ip_forward');
-  const server = await addHost(launcher, true);
-  const { address, home } = server;
-  await server.setUp('init', '--bind', address);
-  const remote = `remote: { advertise_url: "https://${address}:8443" }`;
-  writeFileSync(
-    `${home}/etc/remote.yaml`,
-    `ports: { remote: 8443 }\naddresses: { remote: ${address} }\n${remote}\n`,
-  );
-  copyFileSync(defaultChecks, `${home}/etc/checks.yaml`);
-  const pid = server.start();
+  const { host, address, start } = await addHost(launcher, true);
+  await host.setUp('init', '--bind', address);
+  host.configure({
+    ports: { remote: 8443 },
+    addresses: { remote: address },
+    remote: { advertise_url: `https://${address}:8443` },
+  });
+  const server = start(defaultChecks);
   const startAgent = async (role: string) => {
-    const host = await addHost(launcher, false);
+    const agent = await addHost(launcher, false);
     const created = await until(
       'a join token',
-      () => server.run('join-token', 'create', '--role', role),
+      () => server.outputOf('join-token', 'create', '--role', role),
       120_000,
     );
-    await host.setUp(
+    await agent.host.setUp(
       'enroll',
-      /rollcall1-\S+/.exec(created)![0],
-      ...(role === 'client' ? ['--bind', host.address] : []),
+      joinTokenIn(created),
+      ...(role === 'client' ? ['--bind', agent.address] : []),
     );
-    copyFileSync(defaultChecks, `${host.home}/etc/checks.yaml`);
-    return { ...host, pid: host.start() };
+    return agent.start(defaultChecks);
   };
-  const checksAt = async (path: string) => {
-    const headers = { 'X-Consul-Token': readFileSync(`${home}/etc/operator.token`, 'utf8').trim() };
-    const response = await fetch(`http://${address}:8500/v1/health/${path}`, { headers });
-    return (await response.json()) as Array<Record<string, string>>;
-  };
-  return { server: { ...server, pid }, startAgent, checksAt };
+  const checksAt = (path: string) => server.api<Array<Record<string, string>>>(`/v1/health/${path}`);
+  return { server, startAgent, checksAt };
 }

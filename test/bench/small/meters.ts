@@ -2,9 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { Program } from '../../launcher/program.ts';
 import { sumOverTree } from '../checks/process-tree.ts';
 import { childrenCpuMs, cpuMs } from '../support/figures.ts';
-import { Program, temporaryFolder } from '../support/program.ts';
+import { temporaryFolder } from '../support/program.ts';
 
 /** Measurements by their titles, which include the unit. */
 export type Figures = Record<string, number>;

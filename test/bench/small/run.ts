@@ -19,9 +19,9 @@
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
+import { endWithThisProcess } from '../../launcher/program.ts';
 import { machineLine } from '../support/figures.ts';
 import { extractPreviousRelease, install } from '../support/packages.ts';
-import { endWithBenchmark } from '../support/program.ts';
 import { idle } from './idle.ts';
 import type { Figures } from './meters.ts';
 import { disk, outage, pings } from './server.ts';
@@ -53,7 +53,7 @@ for (const part of values.parts.split(',')) {
     programs.map(async (program) => {
       const args = [...process.argv.slice(0, 2), '--minutes', values.minutes, part, program, previous];
       const child = spawn('unshare', ['--net', '--mount', ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
-      endWithBenchmark(child, 'SIGTERM');
+      endWithThisProcess(child, 'SIGTERM');
       return JSON.parse(await text(child.stdout)) as Figures;
     }),
   );

@@ -21,7 +21,9 @@ export async function single(installed: Installed, minutes: number): Promise<Fig
   }));
   writeFileSync(`${server.home}/targets.json`, JSON.stringify({ targets }));
   const token = `--token-file=${server.home}/etc/operator.token`;
-  await until('the targets are applied', () => server.run('apply', token, `${server.home}/targets.json`));
+  await until('the targets are applied', () =>
+    server.outputOf('apply', token, `${server.home}/targets.json`),
+  );
   await pause(minutes * 40_000);
 
   const seconds = minutes * 20;

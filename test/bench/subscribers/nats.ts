@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { DeliverPolicy, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { Program, temporaryFolder, until } from '../support/program.ts';
+import { Program } from '../../launcher/program.ts';
+import { temporaryFolder, until } from '../support/program.ts';
 import { changeFinder, messageOf, type System } from './system.ts';
 
 const numbers = [1, 2, 3];
@@ -59,7 +60,7 @@ export async function startNats(): Promise<System> {
     },
     async stop() {
       await Promise.all([first.close(), leader.close()]);
-      await Promise.all(programs.map((program) => program.stop()));
+      await Promise.all(programs.map((program) => program.kill()));
     },
   };
 }

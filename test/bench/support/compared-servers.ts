@@ -1,13 +1,12 @@
 /**
  * Three rollcall servers and three etcd servers on fixed loopback ports. Both flush to disk on every commit.
  */
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { launcherFlagsOf } from '../../launcher/service-flags.ts';
-import { Program, until } from './program.ts';
+import { packagedCommand } from '../../launcher/command.ts';
+import { Host } from '../../launcher/host.ts';
+import { Program } from '../../launcher/program.ts';
+import { until } from './program.ts';
 
-const rollcall = fileURLToPath(new URL('../../../dist/agent/cli/main.js', import.meta.url));
 const numbers = [1, 2, 3];
 
 export interface ComparedServers {
@@ -25,22 +24,20 @@ export interface ComparedServers {
 export async function startRollcall(folder: string): Promise<ComparedServers> {
   const http = (number: number) => 19_500 + number;
   const rpc = (number: number) => 19_800 + number;
-  // These benchmarks measure the servers, with far more writes for one node than its default limits allow.
-  const config = join(folder, 'limits.json');
-  writeFileSync(
-    config,
-    JSON.stringify({ limits: { node_events_per_second: 1e6, node_bytes_per_second: 1e9 } }),
-  );
   const programs = numbers.map((number) => {
-    const data = join(folder, `rollcall-${number}`);
-    const ports = ['--http-port', http(number), '--serf-port', 19_300 + number, '--server-port', rpc(number)];
-    return new Program(process.execPath, [
-      ...launcherFlagsOf(true),
-      ...[rollcall, 'agent', '--server', '--bootstrap-expect', '3', '--node', `bench-${number}`],
-      ...['--bind', '127.0.0.1', '--client', '127.0.0.1', '--join', '127.0.0.1:19301', '--data-dir', data],
-      ...['--config', config],
-      ...['--dns-port', '-1', '--log-level', 'error', ...ports.map(String)],
-    ]);
+    const ports = { http: http(number), serf: 19_300 + number, server: rpc(number), dns: -1 };
+    const host = new Host(`bench-${number}`, join(folder, `rollcall-${number}`), {
+      bind: '127.0.0.1',
+      ports,
+      command: packagedCommand(),
+      output: 'show',
+    });
+    // These benchmarks measure the servers, with far more writes for one node than its default limits allow.
+    host.configure({
+      limits: { node_events_per_second: 1e6, node_bytes_per_second: 1e9 },
+      log_level: 'error',
+    });
+    return host.start([...host.flags, '--server', '--bootstrap-expect', '3', '--join', '127.0.0.1:19301']);
   });
   const leader = await until('rollcall has a leader', async () => {
     const answer = await fetch(`http://127.0.0.1:${http(1)}/v1/status/leader`);
@@ -89,6 +86,6 @@ function servers(
     rpcPort: rpcPortOf(leader),
     followerPorts: numbers.filter((number) => number !== leader).map(httpPortOf),
     pids: programs.map(({ pid }) => pid),
-    stop: async () => void (await Promise.all(programs.map((program) => program.stop()))),
+    stop: async () => void (await Promise.all(programs.map((program) => program.kill()))),
   };
 }

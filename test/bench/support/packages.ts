@@ -2,8 +2,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { Host, portsFrom } from '../../launcher/host.ts';
 import { ownCheckout } from '../../launcher/service-flags.ts';
-import { Program, temporaryFolder, until } from './program.ts';
+import { temporaryFolder, until } from './program.ts';
 
 /** Returns the `/usr/lib/rollcall` of the previous release. The first call in a clone builds it, and needs the network. */
 export function extractPreviousRelease(): string {
@@ -41,13 +42,26 @@ export async function startSingleServer(launcher: string, port: number, args: re
   const home = temporaryFolder();
   const runtime = join(temporaryFolder('/dev/shm'), 'rollcall');
   mkdirSync(runtime);
-  const ports = `--http-port ${port} --serf-port ${port + 1} --server-port ${port + 2} --dns-port ${port + 3}`;
-  const options = `--node bench --bind 127.0.0.1 --log-level error --data-dir ${home}/data ${ports}`;
-  const env = { ...process.env, HOME: home, RUNTIME_DIRECTORY: runtime };
-  const program = new Program(launcher, ['agent', '--init', ...options.split(' '), ...args], env);
-  const token = () => readFileSync(join(home, 'data/operator.token'), 'utf8').trim();
+  const env = { RUNTIME_DIRECTORY: runtime };
+  const host = new Host('bench', home, {
+    bind: '127.0.0.1',
+    ports: portsFrom(port),
+    command: [launcher],
+    env,
+    output: 'show',
+  });
+  const program = host.start([
+    '--init',
+    ...host.networkFlags,
+    '--log-level',
+    'error',
+    '--data-dir',
+    `${home}/data`,
+    ...args,
+  ]);
+  const token = () => host.read('data/operator.token');
   const get = async (path: string): Promise<unknown> =>
-    (await fetch(`http://127.0.0.1:${port}/v1/${path}`, { headers: { 'X-Consul-Token': token() } })).json();
+    (await host.request(`/v1/${path}`, { headers: { 'X-Consul-Token': token() } })).json();
   await until('a leader', async () => (await get('status/leader')) || undefined);
   return {
     program,
@@ -55,7 +69,7 @@ export async function startSingleServer(launcher: string, port: number, args: re
     apply(targets: readonly unknown[]) {
       writeFileSync(join(home, 'targets.json'), JSON.stringify({ targets }));
       execFileSync(launcher, ['apply', join(home, 'targets.json')], {
-        env: { ...env, CONSUL_HTTP_ADDR: `127.0.0.1:${port}`, CONSUL_HTTP_TOKEN: token() },
+        env: { ...process.env, ...host.commandEnv, CONSUL_HTTP_TOKEN: token() },
       });
     },
   };

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { execa } from 'execa';
 import { Agent, request } from 'undici';
+import { Host, joinTokenIn } from '../../launcher/host.ts';
 import { childrenCpuMs, cpuMs } from '../support/figures.ts';
-import { Program, temporaryFolder, until } from '../support/program.ts';
+import { temporaryFolder, until } from '../support/program.ts';
 
 export interface Cost {
   /** Of the server, and of the commands that ran. */
@@ -32,7 +33,7 @@ export class Server {
   readonly port: number;
   readonly #connections = new Agent({ headersTimeout: 0, bodyTimeout: 0 });
   readonly #probe: Agent;
-  #program: Program | null = null;
+  readonly #host: Host;
   #token = consulToken;
 
   constructor(launcher: string, isConsul: boolean, home: string, port: number) {
@@ -40,6 +41,11 @@ export class Server {
     this.isConsul = isConsul;
     this.home = home;
     this.port = port;
+    this.#host = new Host(`server-${port}`, home, {
+      command: [launcher],
+      env: { BENCH_PROBE: join(home, 'probe') },
+      output: 'show',
+    });
     this.#probe = new Agent({ connect: { socketPath: join(home, 'probe') } });
   }
 
@@ -75,7 +81,7 @@ export class Server {
     const ports = `--http-port ${port} --serf-port ${port + 1} --server-port ${port + 2} --dns-port ${port + 3}`;
     const options = `--config ${config} --data-dir ${data} --node ${first ? `server-${port}` : 'server'} --bind 127.0.0.1 ${ports}`;
     const token = await first?.run(['join-token', 'create', '--role', 'server']);
-    const command = token ? ['enroll', /rollcall1-\S+/.exec(token)![0]] : ['init'];
+    const command = token ? ['enroll', joinTokenIn(token)] : ['init'];
     if (!this.isConsul) await this.run([...command, ...options.split(' ')]);
   }
 
@@ -85,19 +91,18 @@ export class Server {
     const config = join(this.home, 'config');
     if (!isConsul) this.#token = readFileSync(join(config, 'operator.token'), 'utf8').trim();
     const startMs = performance.now();
-    const args = ['agent', isConsul ? '-config-dir' : '--config', config];
-    this.#program = new Program(this.launcher, args, { ...this.#env, CONSUL_HTTP_TOKEN: '' });
+    const { pid } = this.#host.start([isConsul ? '-config-dir' : '--config', config]);
     const answer = () => this.call('GET', isConsul ? '/v1/health/state/critical' : '/v1/problems');
     await until('the server answers', answer, 300_000);
     const wallMs = performance.now() - startMs;
-    if (isConsul) return { cpuMs: cpuMs(this.#program.pid), wallMs, blockMs: Number.NaN };
+    if (isConsul) return { cpuMs: cpuMs(pid), wallMs, blockMs: Number.NaN };
     const own = await this.#ask('/end');
-    return { ...own, cpuMs: own.cpuMs + childrenCpuMs(this.#program.pid), wallMs };
+    return { ...own, cpuMs: own.cpuMs + childrenCpuMs(pid), wallMs };
   }
 
   /** A new leader reads the event log, and waits for the first result of each website. */
   async becomeIdle(): Promise<void> {
-    const { pid } = this.#program!;
+    const { pid } = this.#host.agent!;
     for (
       let [seconds, beforeMs] = [0, -Infinity];
       seconds < 120 && cpuMs(pid) - beforeMs > 400;
@@ -124,7 +129,7 @@ export class Server {
   }
 
   stop(signal: NodeJS.Signals): Promise<void> {
-    return this.#program!.stop(signal);
+    return this.#host.agent!.kill(signal);
   }
 
   /** Sends an object as JSON. Rejects unless the request succeeds. */
@@ -158,7 +163,7 @@ export class Server {
   /** With `profile`, the server writes a CPU profile to that file. */
   async measure(work: () => Promise<unknown>, profile = ''): Promise<Cost> {
     const query = `?${new URLSearchParams({ profile })}`;
-    const { pid } = this.#program!;
+    const { pid } = this.#host.agent!;
     // A child process of the server reads its configuration.
     const childrenMs = () => childrenCpuMs(process.pid) + childrenCpuMs(pid);
     const [beforeMs, childrenBeforeMs] = [this.isConsul ? threadsCpuMs(pid) : 0, childrenMs()];

@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { gzipSync } from 'node:zlib';
-import { Program } from '../support/program.ts';
+import { Program } from '../../launcher/program.ts';
 
 const address = '192.0.2.1';
 const pageBytes = 58_000;

@@ -24,12 +24,13 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { Program } from '../../launcher/program.ts';
 import { launcherFlagsOf } from '../../launcher/service-flags.ts';
 import { sumOverTree } from '../checks/process-tree.ts';
 import { wholeCpuMs } from '../small/meters.ts';
 import { machineLine, median, privateMiB } from '../support/figures.ts';
 import { extractPreviousRelease, install, startSingleServer } from '../support/packages.ts';
-import { Program, temporaryFolder, until } from '../support/program.ts';
+import { temporaryFolder, until } from '../support/program.ts';
 import { provideSystemctl } from '../support/systemctl.ts';
 import { withoutTypes } from '../support/without-types.ts';
 import { startInternet, urlOf } from './internet.ts';
@@ -104,7 +105,7 @@ async function startBlackbox(urls: readonly string[], port: number): Promise<Che
 }
 
 function startBare(urls: readonly string[]): Checker {
-  const program = new Program(node, [...launcherFlagsOf(true), fileOf('bare.ts'), `${intervalMs}`, ...urls], {
+  const program = new Program(node, [...launcherFlagsOf(), fileOf('bare.ts'), `${intervalMs}`, ...urls], {
     ...env,
     MALLOC_MMAP_THRESHOLD_: '131072',
   });

@@ -5,9 +5,10 @@
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
 import { Walkthrough } from '../../docs/walkthrough.ts';
+import type { Ports } from '../../launcher/host.ts';
 import { describeWithPeers } from '../../peers.ts';
 import { freePort } from '../../ports.ts';
-import { freePorts, type Ports, TestFleet } from '../agents.ts';
+import { freePorts, TestFleet } from '../agents.ts';
 import { poisonBug } from '../raft/poison-bug.ts';
 
 /** Returns a function that follows sections of a how-to page, in the given order, on one host. */

@@ -11,9 +11,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe } from 'vitest';
 import { type Answer, HttpServer } from '../../http/server.ts';
+import { Host } from '../../launcher/host.ts';
 import { describeWithPeers } from '../../peers.ts';
 import { freePort } from '../../ports.ts';
-import { program, until } from '../agents.ts';
+import { until } from '../agents.ts';
 import { canCreateHosts, TestHost } from '../terminal/test-host.ts';
 import { relay } from './relay.ts';
 
@@ -33,7 +34,7 @@ export function describeWithNamespace(title: string, programs: readonly string[]
 
 /** Runs `server-1` with ACLs during the current suite. The fields are set before the suite's later hooks run. */
 export function useIsolatedAgent(serveWebsite: Answer) {
-  const agent = { folder: '', port: 0, url: '', log: '' };
+  const agent = { folder: '', port: 0, url: '', log: () => '' };
   let host: TestHost;
 
   beforeAll(async () => {
@@ -74,22 +75,25 @@ export function useIsolatedAgent(serveWebsite: Answer) {
       file,
       `acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${managementToken}}}`,
     );
-    const running = host.run([
-      ...[process.execPath, program, 'agent', '--dev', '--node', 'server-1', '--bind', '127.0.0.1'],
-      ...['--config', file, '--data-dir', join(agent.folder, 'data'), '--http-port', `${agent.port}`],
-    ]);
-    for (const output of [running.stdout, running.stderr])
-      output.on('data', (chunk) => {
-        agent.log += chunk;
-      });
+    const server = new Host('server-1', agent.folder, { bind: '127.0.0.1', prefix: host.prefix });
+    const flags = [
+      '--config',
+      file,
+      '--data-dir',
+      join(agent.folder, 'data'),
+      '--http-port',
+      `${agent.port}`,
+    ];
+    const running = server.start(['--dev', ...server.networkFlags, ...flags]);
+    agent.log = server.log;
     await until('the token works', async () => {
-      if (running.nodeChildProcess.exitCode !== null)
-        throw new Error(`the agent has exited: ${(await running).stderr}`);
+      if (!running.running) throw new Error(`the agent has exited: ${server.log()}`);
       return fetch(`${agent.url}/v1/acl/token/self?token=${managementToken}`).then(
         ({ ok }) => ok,
         () => false,
       );
     });
+    return () => running.kill();
   });
 
   return agent;

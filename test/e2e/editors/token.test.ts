@@ -106,7 +106,7 @@ describeWithNamespace('the token of an editor', [], () => {
     await test({ http: `${http}logged?token=SEKRET` });
     const { AccessorID } = (await ask(eve, 'GET', 'acl/token/self')).json<{ AccessorID: string }>();
     await expect
-      .poll(() => agent.log)
+      .poll(agent.log)
       .toMatch(new RegExp(`token ${AccessorID} asks server-1 to test http .*/logged\\?token=\\(hidden\\)`));
   });
 
@@ -121,10 +121,10 @@ describeWithNamespace('the token of an editor', [], () => {
       url: `${http}SEKRET`,
     });
     await expect
-      .poll(() => agent.log)
+      .poll(agent.log)
       .toContain(`${AccessorID} tests an unsaved receiver: webhook ${new URL(http).host}`);
-    expect(agent.log).toMatch(new RegExp(`Ada.* ${AccessorID} has set the silence ${ID} for .*shop`));
-    expect(agent.log).toMatch(new RegExp(`Bob.* ${AccessorID} has ended the silence ${ID}`));
+    expect(agent.log()).toMatch(new RegExp(`Ada.* ${AccessorID} has set the silence ${ID} for .*shop`));
+    expect(agent.log()).toMatch(new RegExp(`Bob.* ${AccessorID} has ended the silence ${ID}`));
   });
 
   test.each(['agent/maintenance', 'health/maintenance/server-1', 'health/maintenance/shop'])(

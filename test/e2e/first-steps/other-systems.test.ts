@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { program } from '../agents.ts';
+import { program } from '../../launcher/command.ts';
 
 function runOn(platform: string, args: string[], code = '') {
   const preload = `Object.defineProperty(process, 'platform', { value: '${platform}' }); ${code}`;

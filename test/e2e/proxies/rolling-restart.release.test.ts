@@ -10,7 +10,7 @@ import { nginxWith, startProxy } from './programs.ts';
 
 async function start(host: EnrolledHost): Promise<void> {
   const { env, isReady } = serviceNotifications(`${host.home}/systemd`);
-  host.start(env);
+  host.start(undefined, env);
   await expect.poll(isReady).toBe(true);
 }
 

@@ -7,7 +7,8 @@ import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
-import type { Ports, TestAgent } from '../agents.ts';
+import type { Ports } from '../../launcher/host.ts';
+import type { TestAgent } from '../agents.ts';
 
 interface Host {
   readonly name: string;

@@ -5,13 +5,16 @@ import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { Diagnosis } from '../../../proto/schema/doctor-finding.ts';
 import { rollcall as runHere } from '../../agent/cli/harness.ts';
+import { program } from '../../launcher/command.ts';
+import { Host } from '../../launcher/host.ts';
+import type { Program } from '../../launcher/program.ts';
 import { describeWithPeers, libfaketime } from '../../peers.ts';
-import { program } from '../agents.ts';
 import { canCreateHosts, TestHost } from './test-host.ts';
 
 const rollcall = [process.execPath, program];
 const [key, otherKey] = [randomBytes(32).toString('base64'), randomBytes(32).toString('base64')];
 const hosts: TestHost[] = [];
+const agents: Program[] = [];
 let folder: string;
 let server: TestHost;
 
@@ -27,6 +30,12 @@ async function config(settings: object): Promise<string[]> {
   const defaults = { data_dir: path, encrypt: key, advertise_addr: '127.0.0.1', trust_network: true };
   await writeFile(`${path}.json`, JSON.stringify({ ...defaults, ...settings }), { mode: 0o600 });
   return ['--config', `${path}.json`];
+}
+
+/** `before` wraps the command. */
+function startAgent(host: TestHost, flags: string[], before: string[] = []): Program {
+  agents.push(new Host('agent', folder, { prefix: [...host.prefix, ...before] }).start(flags));
+  return agents.at(-1)!;
 }
 
 function withClock(offset: string): string[] {
@@ -87,7 +96,7 @@ describeWithPeers('doctor', ['ip', 'nsenter', 'prlimit', 'faketime', 'strace'], 
         bootstrap_expect: 1,
         advertise_addr: '10.99.1.1',
       });
-      void server.run([...rollcall, 'agent', ...serverFlags]);
+      startAgent(server, serverFlags);
       await expectFindings(
         server,
         {},
@@ -99,6 +108,7 @@ describeWithPeers('doctor', ['ip', 'nsenter', 'prlimit', 'faketime', 'strace'], 
     });
 
     afterAll(async () => {
+      await Promise.all(agents.map((agent) => agent.kill()));
       await Promise.all(hosts.map((host) => host.stop()));
       await rm(folder, { recursive: true, force: true });
     });
@@ -133,23 +143,13 @@ describeWithPeers('doctor', ['ip', 'nsenter', 'prlimit', 'faketime', 'strace'], 
         data_dir: `${folder}/web`,
         advertise_addr: '10.99.1.2',
       });
-      const first = host.run([...rollcall, 'agent', ...flags]);
+      const first = startAgent(host, flags);
       await expectFindings(host, {}, /^critical servers: .*rollcall enroll TOKEN.*set retry_join/);
-      first.kill('SIGKILL');
-      await first;
+      await first.kill();
       // As on a host that was down while a key was removed.
       await mkdir(`${folder}/web/local`, { recursive: true });
       await writeFile(`${folder}/web/local/gossip.keyring`, JSON.stringify([key, otherKey]));
-      void host.run([
-        'prlimit',
-        '--nofile=500',
-        ...withClock('-95'),
-        ...rollcall,
-        'agent',
-        ...flags,
-        '--join',
-        '10.99.1.1',
-      ]);
+      startAgent(host, [...flags, '--join', '10.99.1.1'], ['prlimit', '--nofile=500', ...withClock('-95')]);
       const { stdout } = await expectFindings(
         host,
         {},
@@ -194,7 +194,7 @@ describeWithPeers('doctor', ['ip', 'nsenter', 'prlimit', 'faketime', 'strace'], 
       const host = await newHost();
       const flags = await config({ server: true, bootstrap_expect: 3, encrypt: undefined });
       const inherit = 'ulimit -n 1500; for i in {1..1200}; do exec {fd}</dev/null; done; exec "$@"';
-      void host.run(['bash', '-c', inherit, 'bash', ...rollcall, 'agent', ...flags]);
+      startAgent(host, flags, ['bash', '-c', inherit, 'bash']);
       await expectFindings(
         host,
         {},

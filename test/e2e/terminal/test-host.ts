@@ -15,7 +15,7 @@ export class TestHost {
   /** Only a host and its `neighbor` can be linked. */
   static async create(neighbor?: TestHost): Promise<TestHost> {
     const host = new TestHost();
-    const unshare = neighbor === undefined ? ['unshare', '-rnm'] : [...neighbor.#enter, 'unshare', '-nm'];
+    const unshare = neighbor === undefined ? ['unshare', '-rnm'] : [...neighbor.prefix, 'unshare', '-nm'];
     await once(host.#spawn([...unshare, 'sh', '-c', 'echo ready; exec cat']).stdout, 'data');
     await host.shell('ip link set lo up');
     // Commands would find the configuration of an agent that is installed on this machine.
@@ -23,13 +23,14 @@ export class TestHost {
     return host;
   }
 
-  get #enter(): string[] {
+  /** Runs the command that follows on this host. */
+  get prefix(): string[] {
     return ['nsenter', '-t', `${this.#processes[0]!.pid}`, '-U', '-n', '-m', '--preserve-credentials'];
   }
 
   /** The result does not reject. */
   run(argv: readonly string[]) {
-    return this.#spawn([...this.#enter, ...argv]);
+    return this.#spawn([...this.prefix, ...argv]);
   }
 
   async shell(script: string): Promise<void> {

@@ -2,8 +2,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { program } from '../../launcher/command.ts';
 import { describeWithPeers } from '../../peers.ts';
-import { program, type TestAgent, TestFleet } from '../agents.ts';
+import { type TestAgent, TestFleet } from '../agents.ts';
 
 let fleet: TestFleet;
 let agent: TestAgent;

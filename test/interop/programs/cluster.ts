@@ -36,12 +36,10 @@ export class Cluster {
 
   /** Resolves when all servers vote and every agent can create a session. */
   async untilHealthy(): Promise<void> {
-    await this.fleet.until('all servers vote', async () => {
-      const raft = await this.client.get<{ Servers: { Voter: boolean }[] }>(
-        '/v1/operator/raft/configuration',
-      );
-      return raft?.Servers.filter(({ Voter }) => Voter).length === this.servers.length;
-    });
+    await this.fleet.until(
+      'all servers vote',
+      async () => (await this.client.voters()) === this.servers.length,
+    );
     for (const agent of this.fleet.agents) {
       await this.fleet.until(`${agent.name} is healthy`, async () => {
         const checks = await agent.get<{ CheckID: string; Status: string }[]>(

@@ -3,22 +3,21 @@
  * `prepareNamespaces`.
  */
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '../../bench/support/program.ts';
-import { root } from '../../docs/documents.ts';
-import { launcherFlagsOf } from '../../launcher/service-flags.ts';
+import { packagedCommand } from '../../launcher/command.ts';
+import { Host, type HostOptions, joinTokenIn } from '../../launcher/host.ts';
+import { Program } from '../../launcher/program.ts';
 import { Network } from '../network.ts';
 import { Receivers } from '../receivers.ts';
 import { Report } from '../report.ts';
 import { Nat, runIn } from './nat.ts';
 
 export const publicName = 'agents.example.com';
-const program = `${root}dist/agent/cli/main.js`;
 
 export interface LoggedEvent {
   readonly Kind: string;
@@ -37,14 +36,19 @@ export class Installation {
   readonly receivers = new Receivers(this.network, this.report);
   readonly events: LoggedEvent[] = [];
   readonly #logs: string;
+  readonly #hosts = new Map<string, Host>();
   readonly #namespaces = new Map<string, string>();
-  readonly #processes = new Map<string, ChildProcess>();
+  readonly #processes = new Map<string, Program>();
 
   constructor(logFolder: string) {
     this.#logs = logFolder;
     writeFileSync('/proc/sys/net/ipv4/ip_forward', '1');
     for (const host of ['s1', 's2', 's3', 'edge', 'exit']) {
-      this.#namespaces.set(host, this.network.namespace(host));
+      this.#add(host, this.network.namespace(host), {
+        bind: this.network.address(host),
+        client: '0.0.0.0',
+        operator: 'self',
+      });
       runIn(this.network.namespace(host), `ip route add default via ${this.network.testAddress}`);
     }
     this.resolveTo(null);
@@ -61,16 +65,9 @@ export class Installation {
 
   /** Sets up the servers with `init` and `enroll`. Their remote port is 8443. */
   async startServers(count: 1 | 3, url: string): Promise<void> {
-    const flags = (host: string) => [
-      ...this.#identity(host),
-      '--bind',
-      this.network.address(host),
-      '--client',
-      '0.0.0.0',
-    ];
-    const [token = ''] = /rollcall1-server-\S+/.exec(await this.command('s1', 'init', ...flags('s1')))!;
+    const token = joinTokenIn(await this.#host('s1').setUp('init'), 'server');
     for (const host of ['s1', 's2', 's3'].slice(0, count)) {
-      if (host !== 's1') await this.command(host, 'enroll', token, '--wait', '60s', ...flags(host));
+      if (host !== 's1') await this.#host(host).setUp('enroll', token, '--wait', '60s');
       this.configure(host, {
         ports: { remote: 8443 },
         addresses: { remote: '0.0.0.0' },
@@ -79,15 +76,10 @@ export class Installation {
       });
       this.startAgent(host);
     }
-    const voters = async () => {
-      const { Servers } = await this.api<{ Servers: { Voter: boolean }[] }>(
-        '/v1/operator/raft/configuration',
-      );
-      return Servers.filter(({ Voter }) => Voter).length === count || undefined;
-    };
+    const voters = async () => (await this.#host('s1').voters()) === count || undefined;
     await until('all servers vote', voters, 120_000);
-    const stream = `http://${this.network.address('s1')}:8500/v1/events/stream?after=0`;
-    get(stream, { headers: this.#headers() }, (input) =>
+    const { url: api, headers } = this.#host('s1');
+    get(`${api}/v1/events/stream?after=0`, { headers }, (input) =>
       createInterface({ input }).on('line', (line) => {
         const event: LoggedEvent | null = line.startsWith('data: ') ? JSON.parse(line.slice(6)) : null;
         if (!event?.Node) return;
@@ -106,13 +98,13 @@ export class Installation {
   }
 
   async addNat(host: string): Promise<Nat> {
-    this.#namespaces.set(host, host);
+    this.#add(host, host);
     return Nat.create(host);
   }
 
   /** Runs `rollcall enroll`, and rejects with its output if it fails. */
   async enroll(host: string, ...flags: string[]): Promise<string> {
-    return this.command(host, 'enroll', await this.joinToken(), ...this.#identity(host), ...flags);
+    return this.#host(host).setUp('enroll', await this.joinToken(), ...flags);
   }
 
   /**
@@ -129,39 +121,28 @@ export class Installation {
   }
 
   configure(host: string, config: object): void {
-    writeFileSync(`/run/${host}/etc/test.json`, JSON.stringify(config));
+    this.#host(host).configure(config);
   }
 
   startAgent(host: string): void {
-    this.start(
-      host,
-      host,
-      process.execPath,
-      ...launcherFlagsOf(false),
-      program,
-      'agent',
-      '--config',
-      `/run/${host}/etc`,
-    );
+    this.#processes.set(host, this.#host(host).start());
   }
 
   /** Starts a program on a host. Its output is in the log `name`. */
   start(name: string, host: string, ...command: string[]): void {
-    const log = openSync(`${this.#logs}/${name}.log`, 'a');
-    const options = { stdio: ['ignore', log, log] as ['ignore', number, number], env: this.#env(host) };
+    const args = ['netns', 'exec', this.#namespaces.get(host)!, ...command];
     this.#processes.set(
       name,
-      spawn('ip', ['netns', 'exec', this.#namespaces.get(host)!, ...command], options),
+      new Program('ip', args, this.#env(host), { file: `${this.#logs}/${name}.log` }),
     );
   }
 
   signal(name: string, signal: NodeJS.Signals): void {
-    this.#processes.get(name)!.kill(signal);
+    this.#processes.get(name)!.signal(signal);
   }
 
-  async stop(name: string, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    this.signal(name, signal);
-    await once(this.#processes.get(name)!, 'exit');
+  stop(name: string, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    return this.#processes.get(name)!.kill(signal);
   }
 
   log(name: string): string {
@@ -170,7 +151,7 @@ export class Installation {
 
   /** Runs `rollcall` on a host. Resolves with its output, or rejects with it. */
   command(host: string, ...args: string[]): Promise<string> {
-    return this.run(host, process.execPath, program, ...args);
+    return this.#host(host).outputOf(...args);
   }
 
   run(host: string, ...command: string[]): Promise<string> {
@@ -183,17 +164,13 @@ export class Installation {
   }
 
   /** Asks the first server as the operator, with PUT if there is a body. */
-  async api<T>(path: string, body?: object): Promise<T> {
-    const write = body && { method: 'PUT', body: JSON.stringify(body) };
-    const options = { headers: this.#headers(), signal: AbortSignal.timeout(15_000), ...write };
-    const response = await fetch(`http://${this.network.address('s1')}:8500${path}`, options);
-    if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
-    return (await response.json()) as T;
+  api<T>(path: string, body?: object): Promise<T> {
+    return this.#host('s1').api(path, body);
   }
 
   /** Gives the check `probe` a result, through the API on the remote host. */
   async setProbe(host: string, action: 'pass' | 'warn'): Promise<void> {
-    const header = `X-Consul-Token: ${readFileSync(`/run/${host}/etc/admin.token`, 'utf8').trim()}`;
+    const header = `X-Consul-Token: ${this.#host(host).read('etc/admin.token')}`;
     await this.run(
       host,
       'curl',
@@ -248,17 +225,22 @@ export class Installation {
     return until(`the check of ${host} is ${status} on the servers`, probe, timeoutMs);
   }
 
-  #identity(host: string): string[] {
-    return ['--config', `/run/${host}/etc`, '--data-dir', `/run/${host}/data`, '--node', host];
+  #add(name: string, namespace: string, options: HostOptions = {}): void {
+    const [prefix, output] = [['ip', 'netns', 'exec', namespace], { file: `${this.#logs}/${name}.log` }];
+    mkdirSync(`/run/${name}`);
+    this.#namespaces.set(name, namespace);
+    this.#hosts.set(
+      name,
+      new Host(name, `/run/${name}`, { prefix, output, command: packagedCommand(), ...options }),
+    );
+  }
+
+  #host(name: string): Host {
+    return this.#hosts.get(name)!;
   }
 
   /** Without the proxy variables of the machine. */
   #env(host: string): NodeJS.ProcessEnv {
-    mkdirSync(`/run/${host}`, { recursive: true });
     return { PATH: process.env.PATH, HOME: `/run/${host}`, NO_COLOR: '1' };
-  }
-
-  #headers(): Record<string, string> {
-    return { 'X-Consul-Token': readFileSync('/run/s1/etc/operator.token', 'utf8').trim() };
   }
 }

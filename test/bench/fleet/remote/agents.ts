@@ -11,7 +11,7 @@ import { callsText } from './call-counts.ts';
 import { agentConfig, outputOf } from './checks.ts';
 import { Driver } from './driver.ts';
 import type { BulkEnrollment, EnrolledHost } from './enroll.ts';
-import { Host, type HostOptions } from './host.ts';
+import { type HostOptions, MeasuredHost } from './host.ts';
 import type { RemoteSettings } from './light-agent.ts';
 
 export interface AgentsOptions extends HostOptions {
@@ -43,7 +43,7 @@ export class Agents {
   /** Of the light agents, by node name. */
   enrolled: Record<string, EnrolledHost> = {};
   readonly #options: AgentsOptions;
-  readonly #real: readonly Host[];
+  readonly #real: readonly MeasuredHost[];
   readonly #drivers: readonly Driver[];
 
   constructor(options: AgentsOptions) {
@@ -51,7 +51,7 @@ export class Agents {
     this.#options = options;
     this.#real = Array.from(
       { length: real },
-      (_, at) => new Host(`node-${at}`, `${network}.1.${at + 1}`, options),
+      (_, at) => new MeasuredHost(`node-${at}`, `${network}.1.${at + 1}`, options),
     );
     this.#drivers = Array.from(
       { length: 1 + Math.ceil(Math.max(0, count - promptAgents) / agentsPerDriver) },
@@ -102,8 +102,7 @@ export class Agents {
       return;
     }
     const remote = { failed_after: `${settings.failedAfterMs}ms` };
-    real.configure({ ...agentConfig(services, serviceUrl + real.name), remote });
-    real.start();
+    real.startWith({ ...agentConfig(services, serviceUrl + real.name), remote });
     lowerPriority(real.pid!);
   }
 
@@ -120,7 +119,7 @@ export class Agents {
     if (real === undefined) return this.#driverOf(number).call('change', change);
     const response = await fetch(`${real.url}/v1/agent/check/update/${change.check}`, {
       method: 'PUT',
-      headers: real.headers('etc/admin.token'),
+      headers: { 'X-Consul-Token': real.read('etc/admin.token') },
       body: JSON.stringify({ Status: change.status, Output: outputOf(change.status) }),
     });
     if (!response.ok) throw new Error(`${real.name}: ${await response.text()}`);

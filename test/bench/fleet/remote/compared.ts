@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { endWithBenchmark } from '../../support/program.ts';
+import { endWithThisProcess } from '../../../launcher/program.ts';
 import { type Figures, figureKinds } from './figures.ts';
 
 export async function figuresOf(checkout: string, args: readonly string[]): Promise<Figures> {
@@ -10,7 +10,7 @@ export async function figuresOf(checkout: string, args: readonly string[]): Prom
   const { scripts } = JSON.parse(readFileSync(`${checkout}/package.json`, 'utf8'));
   const program = `${checkout}/${scripts['bench:fleet'].split(' ').at(-1)}`;
   const child = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
-  endWithBenchmark(child);
+  endWithThisProcess(child);
   const figures: Figures = {};
   let phase = '';
   for await (const line of createInterface({ input: child.stdout })) {

@@ -1,6 +1,6 @@
 /** The benchmark's side of a process of `driver-main.ts`. */
 import { type ChildProcess, fork } from 'node:child_process';
-import { endWithBenchmark } from '../../support/program.ts';
+import { endWithThisProcess } from '../../../launcher/program.ts';
 import type { DriverMethods } from './driver-main.ts';
 
 /** These flags trade memory for CPU time. */
@@ -24,7 +24,7 @@ export class Driver {
       // connections.
       env: { OPENSSL_CONF: '/dev/null', GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' },
     });
-    endWithBenchmark(this.#child);
+    endWithThisProcess(this.#child);
     this.#child.on('exit', (code, signal) => {
       throw new Error(`a process with light agents has ended: ${signal ?? code}`);
     });

@@ -3,9 +3,10 @@
  * them.
  */
 import { readFile } from 'node:fs/promises';
+import { joinTokenIn } from '../../../launcher/host.ts';
 import { rssMiB } from '../../support/figures.ts';
 import { until } from '../../support/program.ts';
-import { Host, type HostOptions } from './host.ts';
+import { type HostOptions, MeasuredHost } from './host.ts';
 import { Inspector } from './inspector.ts';
 
 export interface ServersOptions extends HostOptions {
@@ -20,26 +21,34 @@ export interface ServersOptions extends HostOptions {
 const waitMs = 120_000;
 
 export class Servers {
-  readonly hosts: readonly [Host, Host, Host];
+  readonly hosts: readonly [MeasuredHost, MeasuredHost, MeasuredHost];
   readonly remoteUrls: readonly string[];
   readonly #options: ServersOptions;
-  readonly #inspectors = new Map<Host, Inspector>();
+  readonly #inspectors = new Map<MeasuredHost, Inspector>();
 
   constructor(options: ServersOptions) {
     this.#options = options;
-    const host = (number: number) => new Host(`server-${number}`, `${options.network}.0.${number}`, options);
+    const host = (number: number) => {
+      const address = `${options.network}.0.${number}`;
+      return new MeasuredHost(
+        `server-${number}`,
+        address,
+        options,
+        options.isInspected ? [`--inspect=${address}:9229`] : [],
+      );
+    };
     this.hosts = [host(1), host(2), host(3)];
     this.remoteUrls = this.hosts.map(({ address }) => `${options.scheme}://${address}:8443`);
   }
 
   get headers(): Record<string, string> {
-    return this.hosts[0].headers('etc/operator.token');
+    return { 'X-Consul-Token': this.hosts[0].read('etc/operator.token') };
   }
 
   /** Resolves when all three vote. */
   async setUp(): Promise<void> {
     const [first, ...others] = this.hosts;
-    const [token] = /rollcall1-server-\S+/.exec(await first.setUp('init', '--bind', first.address))!;
+    const token = joinTokenIn(await first.setUp('init', '--bind', first.address), 'server');
     this.start(first);
     for (const host of others) {
       await host.setUp('enroll', token, '--wait', '60s', '--bind', host.address);
@@ -54,26 +63,25 @@ export class Servers {
     await until('all servers vote', allVote, waitMs);
   }
 
-  start(host: Host): void {
-    const { webhookUrl, isInspected } = this.#options;
-    host.configure({
+  start(host: MeasuredHost): void {
+    const { webhookUrl } = this.#options;
+    host.startWith({
       ports: { remote: 8_443 },
       addresses: { remote: host.address },
       remote: { advertise_url: this.remoteUrls[this.hosts.indexOf(host)] },
       event_log: { max_events: 100_000 },
       notify: { receivers: [{ name: 'counter', type: 'webhook', url: webhookUrl }] },
     });
-    host.start(isInspected ? [`--inspect=${host.address}:9229`] : []);
   }
 
-  async stop(host: Host, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+  async stop(host: MeasuredHost, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     // Node.js does not exit while an inspector is connected.
     this.#inspectors.get(host)?.close();
     this.#inspectors.delete(host);
     await host.stop(signal);
   }
 
-  async inspector(host: Host): Promise<Inspector> {
+  async inspector(host: MeasuredHost): Promise<Inspector> {
     const open = () => Inspector.open(`${host.address}:9229`);
     if (!this.#inspectors.has(host))
       this.#inspectors.set(host, await until('the inspector listens', open, waitMs));
@@ -81,7 +89,7 @@ export class Servers {
   }
 
   /** Resolves when all servers that run are in the term of a leader. */
-  leader(): Promise<{ host: Host; term: number }> {
+  leader(): Promise<{ host: MeasuredHost; term: number }> {
     const find = async () => {
       const running = this.hosts.filter(({ pid }) => pid !== null);
       type Self = { Stats: { raft: { state: string; term: string } } };
@@ -116,9 +124,6 @@ export class Servers {
   /** Asks as the operator, with PUT if there is a body. */
   async api<T>(path: string, host = this.hosts[0], body?: object): Promise<T> {
     const write = body && { method: 'PUT', body: JSON.stringify(body) };
-    const options = { headers: this.headers, signal: AbortSignal.timeout(30_000), ...write };
-    const response = await fetch(host.url + path, options);
-    if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
-    return (await response.json()) as T;
+    return (await (await host.request(path, { headers: this.headers, ...write })).json()) as T;
   }
 }
