@@ -247,6 +247,27 @@ test('tests have one HTTP server', () => {
   ]);
 });
 
+test('tests have one launcher of real agents', () => {
+  expect(testsWith(/'agent',\s+(?:'-|\.\.\.)|\}\S* agent --/)).toEqual(
+    [
+      // These files only run the command `agent` until it refuses or exits.
+      'test/agent/cli/commands/agent.test.ts',
+      'test/agent/cli/mistakes.slow.test.ts',
+      'test/e2e/enrollment.test.ts',
+      'test/e2e/first-steps/other-systems.test.ts',
+      'test/e2e/validate.test.ts',
+      'test/examples/systemd.test.ts',
+      // These try the command of a package as a user types it.
+      'test/e2e/packages/arm64.release.test.ts',
+      'test/e2e/packages/installation.ts',
+      // These start agents of Consul and Nomad.
+      'test/interop/consul-acl.test.ts',
+      'test/interop/nomad-process.ts',
+      'test/launcher/host.ts',
+    ].sort(),
+  );
+});
+
 function importsOf(from: string, text: string, pattern: RegExp): Import[] {
   return [...withoutComments(text).matchAll(pattern)].map((match) => {
     const target = match[1] ?? '';

@@ -80,7 +80,9 @@ export class Host {
 
   /** Leads a command to this host's agent and tokens. */
   get commandEnv(): Environment {
-    return { ...this.#homeEnv, ROLLCALL_HTTP_ADDR: `${this.address}:${this.ports.http}` };
+    // A command finds its tokens only for an address that it knows to be that of the local agent.
+    const address = this.#options.client === '0.0.0.0' ? '127.0.0.1' : this.address;
+    return { ...this.#homeEnv, ROLLCALL_HTTP_ADDR: `${address}:${this.ports.http}` };
   }
 
   readonly log = (): string => this.agent?.lines.join('\n') ?? '';

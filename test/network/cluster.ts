@@ -1,19 +1,17 @@
 /**
- * Three servers and six client agents of rollcall or Consul with default timing. Each has a network namespace
- * and a tmpfs as its disk. `ROLLCALL` is the path of the `main.js` of another build, `CONSUL` that of Consul.
+ * Three servers and six client agents with default timing. Each has a network namespace and a tmpfs as its disk.
+ * `rollcall init` and `enroll` set them up, so they use TLS, encrypted gossip and access control. Consul, which
+ * is only measured, runs without these. `CHECKOUT` is the path of another built checkout, `CONSUL` that of Consul.
  */
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
-import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { until } from '../bench/support/program.ts';
-import { launcherFlagsOf } from '../launcher/service-flags.ts';
+import { packagedCommand } from '../launcher/command.ts';
+import { Host, joinTokenIn } from '../launcher/host.ts';
 import { Network } from './network.ts';
 
-const rollcall =
-  process.env.ROLLCALL ?? fileURLToPath(new URL('../../dist/agent/cli/main.js', import.meta.url));
 export const consul = process.env.CONSUL ?? 'consul';
 
 export const servers = ['s1', 's2', 's3'];
@@ -45,16 +43,25 @@ export class Cluster {
   serverConfig: object = {};
   /** Called when an agent ends without `stop`. */
   onExit: (host: string, status: number | null) => void = () => {};
-  readonly #logFolder: string;
-  readonly #processes = new Map<string, ChildProcess>();
+  readonly #hosts = new Map<string, Host>();
+  readonly #running = new Set<string>();
 
   constructor(product: Product, logFolder: string) {
     this.product = product;
     this.network = new Network(product === 'rollcall' ? 0 : 1, hosts);
-    this.#logFolder = logFolder;
     mkdirSync(logFolder, { recursive: true });
-    for (const host of hosts) {
-      mkdirSync(this.dataDir(host));
+    for (const name of hosts) {
+      const host = new Host(name, `/run/${name}`, {
+        bind: this.network.address(name),
+        // The test asks each agent from outside its namespace.
+        client: '0.0.0.0',
+        prefix: ['ip', 'netns', 'exec', this.network.namespace(name)],
+        command: product === 'consul' ? [consul] : packagedCommand(process.env.CHECKOUT),
+        output: { file: join(logFolder, `${name}.log`) },
+        operator: product === 'consul' ? undefined : (this.#hosts.get('s1') ?? 'self'),
+      });
+      this.#hosts.set(name, host);
+      mkdirSync(this.dataDir(name), { recursive: true });
       execFileSync('mount', [
         '-n',
         '-t',
@@ -62,35 +69,49 @@ export class Cluster {
         '-o',
         `size=${diskSize},mode=700`,
         'tmpfs',
-        this.dataDir(host),
+        this.dataDir(name),
       ]);
     }
   }
 
+  host(name: string): Host {
+    return this.#hosts.get(name)!;
+  }
+
   dataDir(host: string): string {
-    return `/run/${this.product}-${host}`;
+    return `${this.host(host).home}/data`;
   }
 
   isRunning(host: string): boolean {
-    return this.#processes.has(host);
+    return this.#running.has(host);
   }
 
   async startAll(): Promise<void> {
+    const isEnrolled = this.product === 'rollcall';
+    const tokens = isEnrolled ? await this.host('s1').setUp('init') : '';
     // The agents of a scenario share one session's CPU time (see `spawnInNamespaces`). If all nine started at
     // once on a busy machine, a server could get so little of that time that it rightly reports itself as
-    // stalled.
-    for (const host of hosts) {
-      this.start(host);
-      await until(`${host} answers`, () => this.get(host, '/v1/agent/members'), 180_000);
+    // stalled. So each agent starts while only the next host enrolls.
+    let previous: Promise<unknown> | undefined;
+    for (const name of hosts) {
+      const token = () => joinTokenIn(tokens, servers.includes(name) ? 'server' : 'client');
+      if (isEnrolled && name !== 's1') await this.host(name).setUp('enroll', token(), '--wait', '3m');
+      await previous;
+      this.host(name).configure(this.#config(name));
+      this.start(name);
+      previous = this.untilAnswers(name);
     }
     await this.untilHealthy();
+  }
+
+  async untilAnswers(host: string): Promise<void> {
+    await until(`${host} answers`, () => this.get(host, '/v1/agent/members'), 180_000);
   }
 
   /** Resolves when three servers vote, every agent sees all members alive, and all instances are in DNS. */
   async untilHealthy(): Promise<void> {
     const isHealthy = async () => {
-      const raft = await this.get<{ Servers: { Voter: boolean }[] }>('s1', '/v1/operator/raft/configuration');
-      if (raft.Servers.filter(({ Voter }) => Voter).length < servers.length) return undefined;
+      if ((await this.host('s1').voters()) < servers.length) return undefined;
       for (const host of hosts) {
         const members = await this.get<{ Status: number }[]>(host, '/v1/agent/members');
         if (members.filter(({ Status }) => Status === 1).length < hosts.length) return undefined;
@@ -102,47 +123,21 @@ export class Cluster {
   }
 
   /** Does nothing if the agent is running. */
-  start(host: string): void {
-    if (this.isRunning(host)) return;
-    const file = `${this.dataDir(host)}.json`;
-    writeFileSync(file, JSON.stringify(this.#config(host)));
-    const command =
-      this.product === 'consul'
-        ? [consul, 'agent', `-config-file=${file}`]
-        : [process.execPath, ...launcherFlagsOf(), rollcall, 'agent', '-c', file];
-    const log = openSync(join(this.#logFolder, `${host}.log`), 'a');
-    const child = spawn('ip', ['netns', 'exec', this.network.namespace(host), ...command], {
-      stdio: ['ignore', log, log],
-      // Without the proxy variables of the machine.
-      env: { PATH: process.env.PATH },
-    });
-    closeSync(log);
-    this.#processes.set(host, child);
-    child.once('exit', (status) => {
-      if (this.#processes.get(host) !== child) return;
-      this.#processes.delete(host);
-      this.onExit(host, status);
-    });
+  start(name: string): void {
+    if (this.isRunning(name)) return;
+    const host = this.host(name);
+    const agent = host.start([this.product === 'consul' ? '-config-dir' : '--config', `${host.home}/etc`]);
+    this.#running.add(name);
+    void agent.ended.then((status) => this.#running.delete(name) && this.onExit(name, status));
   }
 
   async stop(host: string, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    const child = this.#processes.get(host);
-    if (child === undefined) return;
-    this.#processes.delete(host);
-    child.kill(signal);
-    await once(child, 'exit');
-  }
-
-  signal(host: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
-    this.#processes.get(host)?.kill(signal);
+    if (this.#running.delete(host)) await this.host(host).agent!.kill(signal);
   }
 
   /** Rejects unless the status is 2xx. The default timeout is 15 seconds. */
-  async request(host: string, path: string, options: RequestInit = {}): Promise<Response> {
-    const url = `http://${this.network.address(host)}:8500${path}`;
-    const response = await fetch(url, { signal: AbortSignal.timeout(15_000), ...options });
-    if (!response.ok) throw new Error(`${host}${path}: ${response.status} ${await response.text()}`);
-    return response;
+  request(host: string, path: string, options: RequestInit = {}): Promise<Response> {
+    return this.host(host).request(path, { signal: AbortSignal.timeout(15_000), ...options });
   }
 
   async get<T>(host: string, path: string): Promise<T> {
@@ -165,36 +160,28 @@ export class Cluster {
     }
   }
 
-  /** Output of a `rollcall` command on this host, also if it fails. */
-  command(host: string, args: readonly string[]): Promise<string> {
-    const command = ['netns', 'exec', this.network.namespace(host), process.execPath, rollcall, ...args];
-    return new Promise((resolve) => {
-      execFile('ip', command, { timeout: 30_000, env: { PATH: process.env.PATH } }, (_, stdout, stderr) =>
-        resolve(stdout + stderr),
-      );
-    });
-  }
-
   #config(host: string): object {
-    const role = servers.includes(host)
-      ? { server: true, bootstrap_expect: servers.length, ...this.serverConfig }
-      : { services: [{ name: 'web', port: 80, check: { ttl: '1h', status: 'passing' } }] };
-    return {
-      node_name: host,
+    const isServer = servers.includes(host);
+    const common = {
       node_meta: { zone: zoneB.includes(host) ? 'b' : 'a' },
+      ...(isServer
+        ? this.serverConfig
+        : { services: [{ name: 'web', port: 80, check: { ttl: '1h', status: 'passing' } }] }),
+    };
+    if (this.product === 'rollcall') return common;
+    return {
+      ...common,
+      ...(isServer && { server: true, bootstrap_expect: servers.length }),
+      node_name: host,
       data_dir: this.dataDir(host),
       bind_addr: this.network.address(host),
       client_addr: '0.0.0.0',
       retry_join: except(servers, host).map((server) => this.network.address(server)),
       retry_interval: '1s',
-      ...role,
-      ...(this.product !== 'consul' && { trust_network: true }),
+      disable_update_check: true,
+      ports: { serf_wan: -1 },
       // By default, Consul puts only three addresses into a UDP answer.
-      ...(this.product === 'consul' && {
-        disable_update_check: true,
-        ports: { serf_wan: -1 },
-        dns_config: { udp_answer_limit: clients.length },
-      }),
+      dns_config: { udp_answer_limit: clients.length },
     };
   }
 }

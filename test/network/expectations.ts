@@ -107,7 +107,7 @@ export class Expectations {
   async output(host: string, command: string, pattern: RegExp): Promise<void> {
     const { cluster, report } = this.#context;
     if (cluster.product === 'consul') return;
-    const output = await cluster.command(host, command.split(' '));
+    const output = await cluster.host(host).run(...command.split(' '));
     report.log(`${host}$ rollcall ${command}\n${output}`);
     if (!pattern.test(output)) report.problem(`the output of "${command}" does not match ${pattern}`);
   }

@@ -77,15 +77,15 @@ export class Faults {
   pause(host: string): void {
     this.#log(`SIGSTOP to ${host}`);
     this.#truth.setRunning(host, false, Date.now());
-    this.#cluster.signal(host, 'SIGSTOP');
+    this.#cluster.host(host).agent!.signal('SIGSTOP');
   }
 
   /** Continues a paused agent, or starts a stopped one. */
   async resume(host: string): Promise<void> {
     if (!this.#cluster.isRunning(host)) this.#log(`start ${host}`);
-    this.#cluster.signal(host, 'SIGCONT');
+    this.#cluster.host(host).agent!.signal('SIGCONT');
     this.#cluster.start(host);
-    await until(`${host} answers`, () => this.#cluster.get(host, '/v1/agent/members'), 90_000);
+    await this.#cluster.untilAnswers(host);
     this.#truth.setRunning(host, true, Date.now());
   }
 

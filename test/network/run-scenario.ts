@@ -19,7 +19,9 @@ import {
 import { scenarios } from './scenarios/index.ts';
 import { Truth } from './truth.ts';
 
-/** Before the first fault, and after the recovery, when old gossip may still cause a false failure. */
+/** Before the first fault. The cluster has by then run for 10 s more, until its new servers could vote. */
+const firstRestMs = 5_000;
+/** After the recovery, old gossip may still cause a false failure. */
 const restMs = 15_000;
 
 const [name, product, folder] = process.argv.slice(2) as [string, Product, string];
@@ -41,7 +43,7 @@ if (product === 'rollcall')
 await cluster.startAll();
 console.log(`${name}: ${product} has started`);
 observer.start();
-await pause(restMs);
+await pause(firstRestMs);
 for (const { Title } of receivers.notifications) report.problem(`a notification before any fault: ${Title}`);
 
 const leader = await cluster.leader();

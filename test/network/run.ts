@@ -34,6 +34,8 @@ if (!/^[1-9]\d*$/.test(values.jobs)) refuse('--jobs must be a positive integer.'
 if (values.consul && spawnSync(consul, ['version']).status !== 0)
   refuse('Set CONSUL to the path of a Consul binary.');
 requireNamespaces();
+// Each scenario runs `rollcall enroll` eight times.
+process.env.NODE_COMPILE_CACHE = resolve('.rollcall/network/compile-cache');
 
 const failed: string[] = [];
 /** One for each scenario, with the fields of a Vitest report that `.ci/report.mjs` reads. */
