@@ -24,7 +24,7 @@ export class Nat {
   private constructor(name: string) {
     this.namespace = name;
     this.#router = `router-${name}`;
-    const script = fileURLToPath(new URL('delay-line.py', import.meta.url));
+    const script = fileURLToPath(new URL('../delay-line.py', import.meta.url));
     const devices = [`link${this.#number}`, `wan${this.#number}`];
     this.#line = spawn('python3', [script, ...devices], { stdio: ['pipe', 'pipe', 'inherit'] });
   }
