@@ -1,7 +1,7 @@
-"""A link with delay and loss between two TUN devices, for kernels without netem. Node.js cannot create such devices.
+"""A link with delay and loss between two devices, for kernels without netem. Node.js cannot create such devices.
 
-Arguments: the names of the devices. Each line of input sets the delay of one direction in milliseconds, and the share of
-lost packets. The program answers each line with an empty one.
+Arguments: `tun` or `tap`, and the names of the devices. Each line of input sets the delay of one direction in
+milliseconds, and the share of lost packets. The program answers each line with an empty one.
 """
 import collections
 import errno
@@ -13,16 +13,17 @@ import struct
 import sys
 import time
 
-TUNSETIFF, IFF_TUN_NO_PI = 0x400454CA, 0x1001
+TUNSETIFF, IFF_NO_PI = 0x400454CA, 0x1000
+KIND = {"tun": 1, "tap": 2}[sys.argv[1]]
 
 
 def create(name):
     device = os.open("/dev/net/tun", os.O_RDWR)
-    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH", name.encode(), IFF_TUN_NO_PI))
+    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH", name.encode(), KIND | IFF_NO_PI))
     return device
 
 
-one, other = map(create, sys.argv[1:])
+one, other = map(create, sys.argv[2:])
 delay, loss = 0, 0
 packets = collections.deque()
 while True:

@@ -8,6 +8,7 @@ import type { Filter } from './network.ts';
 import { receiverPorts } from './receivers.ts';
 import type { Report } from './report.ts';
 import { webCheck } from './rules.ts';
+import { delayFlushes } from './slow-disk.ts';
 import type { Truth } from './truth.ts';
 
 /** `RestartSec` of the systemd unit. */
@@ -20,6 +21,8 @@ export class Faults {
   readonly #truth: Truth;
   readonly #report: Report;
   readonly #fullDisks = new Set<string>();
+  /** Each makes a slow link or disk fast again. */
+  readonly #speedUps: (() => Promise<void>)[] = [];
 
   constructor(cluster: Cluster, truth: Truth, report: Report) {
     this.#cluster = cluster;
@@ -54,6 +57,20 @@ export class Faults {
   blockReceiver(from: readonly string[], receiver: keyof typeof receiverPorts): void {
     this.#log(`drop ${from.join(' ')} → ${receiver}`);
     for (const host of from) this.#cluster.network.blockTestPort(host, receiverPorts[receiver]);
+  }
+
+  /** Also delays the requests of the test to this host. */
+  async slowLink(host: string, roundTripMs: number): Promise<void> {
+    this.#log(`the link of ${host} has a round trip of ${roundTripMs} ms`);
+    const line = await this.#cluster.network.addDelayLine(host);
+    await line.set(roundTripMs);
+    this.#speedUps.push(() => line.set(0));
+  }
+
+  async slowDisk(host: string, flushMs: number): Promise<void> {
+    this.#log(`the disk of ${host} needs ${flushMs} ms for a flush`);
+    const strace = await delayFlushes(this.#cluster.host(host).agent!.pid, flushMs);
+    this.#speedUps.push(() => strace.kill('SIGTERM'));
   }
 
   repairNetwork(): void {
@@ -157,6 +174,7 @@ export class Faults {
   }
 
   async repairAll(): Promise<void> {
+    await Promise.all(this.#speedUps.map((speedUp) => speedUp()));
     this.repairNetwork();
     for (const host of this.#fullDisks) {
       rmSync(join(this.#cluster.dataDir(host), 'filler'));

@@ -12,6 +12,8 @@ const packageOf = {
   ip: 'iproute2',
   ss: 'iproute2',
   nft: 'nftables',
+  python3: 'python3',
+  strace: 'strace',
   unshare: 'util-linux',
   setpriv: 'util-linux',
 };
@@ -29,7 +31,9 @@ export function requireNamespaces(): void {
     if (trial.status === 0) return;
     missing.push(`namespaces with nftables (${trial.stderr.trim()})`);
   }
-  console.error(`This needs Linux, root, iproute2 and nftables. Missing: ${missing.join(', ')}.`);
+  console.error(
+    `This needs Linux, root, iproute2, nftables, Python and strace. Missing: ${missing.join(', ')}.`,
+  );
   process.exit(2);
 }
 

@@ -1,5 +1,6 @@
-/** A bridge with one network namespace for each host, and firewall rules between them. */
+/** A bridge with one network namespace for each host, and firewall rules and delays between them. */
 import { execFileSync } from 'node:child_process';
+import { DelayLine } from './delay-line.ts';
 
 export interface Filter {
   /** Expression of nftables, such as `tcp dport 8300`. Default: all packets. */
@@ -68,6 +69,19 @@ export class Network {
       for (const action of actions)
         this.#addRule(host, `ip saddr { ${sources.join(', ')} } ${match} ${action}`);
     }
+  }
+
+  /** Puts a delay line between the host and the bridge. Call it at most once for each host. */
+  async addDelayLine(host: string): Promise<DelayLine> {
+    const line = new DelayLine('tap', `near-${host}`, `far-${host}`);
+    await line.set(0);
+    execFileSync('ip', ['-batch', '-'], {
+      input: `link add slow-${host} up type bridge
+        link set near-${host} up master slow-${host}
+        link set far-${host} up master bridge${this.#subnet}
+        link set ${this.namespace(host)} master slow-${host}\n`,
+    });
+    return line;
   }
 
   /** The host cannot connect to this TCP port of the test process. */

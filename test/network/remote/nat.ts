@@ -3,9 +3,8 @@
  *
  *     host 192.168.1.2 ── router ── delay line ── the test ── bridge with servers and proxies
  */
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
+import { execFileSync } from 'node:child_process';
+import { DelayLine } from '../delay-line.ts';
 
 let routers = 0;
 
@@ -18,15 +17,12 @@ export class Nat {
   readonly namespace: string;
   readonly #router: string;
   readonly #number = ++routers;
-  readonly #line;
+  readonly #line = new DelayLine('tun', `link${this.#number}`, `wan${this.#number}`);
   #lastByte = 2;
 
   private constructor(name: string) {
     this.namespace = name;
     this.#router = `router-${name}`;
-    const script = fileURLToPath(new URL('../delay-line.py', import.meta.url));
-    const devices = [`link${this.#number}`, `wan${this.#number}`];
-    this.#line = spawn('python3', [script, ...devices], { stdio: ['pipe', 'pipe', 'inherit'] });
   }
 
   static async create(name: string): Promise<Nat> {
@@ -61,9 +57,8 @@ export class Nat {
   }
 
   /** A loss of 1 takes the link down. */
-  async setLink({ roundTripMs = 150, loss = 0 } = {}): Promise<void> {
-    this.#line.stdin.write(`${roundTripMs / 2} ${loss}\n`);
-    await once(this.#line.stdout, 'data');
+  setLink({ roundTripMs = 150, loss = 0 } = {}): Promise<void> {
+    return this.#line.set(roundTripMs, loss);
   }
 
   changePublicAddress(): void {

@@ -3,6 +3,7 @@ import type { Scenario } from '../scenario.ts';
 import { filteredPackets } from './filtered-packets.ts';
 import { ownFailures } from './own-failures.ts';
 import { partitions } from './partitions.ts';
+import { slowness } from './slowness.ts';
 import { stoppedHosts } from './stopped-hosts.ts';
 
 export const scenarios: Readonly<Record<string, Scenario>> = {
@@ -10,6 +11,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   ...partitions,
   ...filteredPackets,
   ...stoppedHosts,
+  ...slowness,
 };
 
 /** Consul 1.8.7 has no transfer of leadership, notifications or journal. */
