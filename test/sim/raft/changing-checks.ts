@@ -54,7 +54,7 @@ export class ChangingChecks {
     const status = this.#random.pick(statuses.filter((other) => other !== before));
     const mark = `${this.agent.name} transition ${this.transitions.count + 1}`;
     this.transitions.observed(mark);
-    api.local.updateTtl(id, status, mark);
+    api.local.running.updateTtl(id, status, mark);
     void api.saved().then(() => {
       if (!process.stopped) this.transitions.saved(mark);
     });
