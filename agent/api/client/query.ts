@@ -13,9 +13,9 @@ export interface EventSelection {
   readonly checks?: readonly string[];
   /** New status of a check, or new state of a node. */
   readonly statuses?: readonly string[];
-  /** Current tags of the service. */
+  /** Tags that the service had at the event. */
   readonly tags?: readonly string[];
-  /** Current labels of the check, such as `team=shop`. */
+  /** Labels that the check had at the event, such as `team=shop`. */
   readonly labels?: readonly string[];
   /** A filter expression, such as `Node matches "^web-" and To == "critical"`. */
   readonly filter?: string;
@@ -37,6 +37,11 @@ export function selectionQuery(selection: EventSelection): Query {
     filter,
   };
   return Object.entries(lists).flatMap(([name, values = []]) =>
-    [values].flat().map((value) => [name, value] as const),
+    [values].flat().map((value) => {
+      // YAML files give labels as a map, which would be sent as "[object Object]".
+      if (typeof value === 'object')
+        throw new TypeError(`A filter by ${name} needs a list of texts, as in labels: ['team=shop'].`);
+      return [name, value] as const;
+    }),
   );
 }

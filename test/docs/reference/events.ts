@@ -125,7 +125,7 @@ const copySection = [
     "curl 'http://127.0.0.1:8500/v1/events/stream?label=team=shop&after=1041'",
     '```',
   ].join('\n'),
-  'Each node, service and check has its own events. **Delete it if the event is a removal or has `Unlisted`. Otherwise store it.** Ignore all other kinds.',
+  'Each node, service and check has its own events. **Delete it if the event is a removal or has `Unlisted`. Otherwise store it.** Ignore all other kinds. In the snapshot, `Service` is called `ServiceID`, and `Check` is called `CheckID`.',
   [
     '| in the snapshot | identified by | stored by | removed by | `To` is |',
     '| --- | --- | --- | --- | --- |',

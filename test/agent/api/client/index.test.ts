@@ -110,6 +110,7 @@ test('an unknown option throws, and the error names the right one', async () => 
   await expect(next('events', { kind: 'alert.*' })).rejects.toThrow(
     'no option "kind". Did you mean "kinds"?',
   );
+  await expect(next('alerts', { labels: { team: 'shop' } })).rejects.toThrow("labels: ['team=shop']");
   await expect(next('alerts', { warn_after: '1h' })).rejects.toThrow('Did you mean "warnAfter"?');
   await expect(next('read', { cursor: 'pager' })).rejects.toThrow('Its options are kinds, nodes,');
   await expect(next('alerts', { kinds: ['node.*'] })).rejects.toThrow('Use events()');
