@@ -34,10 +34,17 @@ const reloadMsMax = 8_000;
 /** `version` is what the action is about, as the page shows it now. */
 export function useAction(version?: unknown) {
   const busyText = useSignal('');
-  const self = useRef({ version: '' as string | undefined, isGone: false }).current;
+  const self = useRef({ version: '' as string | undefined, isGone: false, restoreFocus: () => {} }).current;
   self.version = JSON.stringify(version);
   const seen = self.version;
-  useEffect(() => () => void Object.assign(self, { isGone: true }), []);
+  useEffect(
+    () => () => {
+      self.isGone = true;
+      // The button can also disappear a moment after its work, when the page next reads the time.
+      void pause(0).then(self.restoreFocus);
+    },
+    [],
+  );
   const own = outcome.value?.owner === self ? outcome.value : null;
   useEffect(() => {
     if (own !== null && own.version !== seen) outcome.value = null;
@@ -57,6 +64,7 @@ export function useAction(version?: unknown) {
     if (mistakes.length > 0 || view)
       outcome.value = { owner: self.isGone ? null : self, version: self.version, view, mistakes };
     if (typeof value === 'function' && !self.isGone) value();
+    self.restoreFocus = restoreFocus;
     await pause(0);
     restoreFocus();
   };
