@@ -18,7 +18,7 @@ export class TimeZone {
     } catch {
       // Only `Intl` knows names such as `PST`.
       const { timeZone } = new Intl.DateTimeFormat('en-US', { timeZone: name }).resolvedOptions();
-      this.#id = new Temporal.ZonedDateTime(0n, timeZone).timeZoneId;
+      this.#id = new Temporal.ZonedDateTime(0n, withoutSystemV(timeZone)).timeZoneId;
     }
   }
 
@@ -71,6 +71,13 @@ export class TimeZone {
     };
     return this.#span;
   }
+}
+
+/** Stored definitions can have names such as `SystemV/EST5EDT` and `SystemV/EST5`, which `Temporal` lacks. */
+function withoutSystemV(name: string): string {
+  if (name === 'SystemV/AST4ADT') return 'America/Halifax';
+  if (name === 'SystemV/YST9YDT') return 'America/Anchorage';
+  return name.replace(/^SystemV\/[A-Z]+(\d+)$/, 'Etc/GMT+$1').replace(/^SystemV\//, '');
 }
 
 function zoned(wallMs: number, zone: string): Temporal.ZonedDateTime {

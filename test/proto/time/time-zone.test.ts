@@ -23,3 +23,15 @@ test.each([
 test.each(['', 'Mars/Olympus', '2027-01-01T00:00Z'])('"%s" is no time zone', (name) => {
   expect(TimeZone.named(name)).toBeNull();
 });
+
+test.each([
+  ['SystemV/EST5', -5, -5],
+  ['SystemV/HST10', -10, -10],
+  ['SystemV/EST5EDT', -5, -4],
+  ['SystemV/PST8PDT', -8, -7],
+  ['SystemV/AST4ADT', -4, -3],
+  ['SystemV/YST9YDT', -9, -8],
+])('the stored name %s keeps its offsets in winter and summer', (name, winter, summer) => {
+  const hours = [0, 6].map((month) => new TimeZone(name).offsetMs(Date.UTC(2027, month, 15)) / 3_600_000);
+  expect(hours).toEqual([winter, summer]);
+});
