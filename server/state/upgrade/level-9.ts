@@ -8,7 +8,14 @@ import { isListed, keepMaintenance } from '../fsm/catalog/listed-rows.ts';
 import { causeFields } from '../fsm/cause-fields.ts';
 import { logOnly } from '../fsm/change.ts';
 import { siteOrMetaOf } from '../fsm/site-members.ts';
+import { causes } from './level-9-causes.ts';
+import { pruned } from './level-9-pruned.ts';
+import { secrets } from './level-9-secrets.ts';
+import { uplink } from './level-9-uplink.ts';
+import { zones } from './level-9-zones.ts';
 import { type Step, was } from './step.ts';
+
+const parts = [causes, pruned, secrets, uplink, zones];
 
 export const level9: Step = {
   level: 9,
@@ -25,6 +32,10 @@ export const level9: Step = {
     was(tellNewSites, () => {}),
     // A result had only its output. See `result-causes.ts`.
     was(causeFields, () => ({})),
+    ...parts.flatMap((part) => part.formerRules),
   ],
-  migrate: listAllSites,
+  migrate(state) {
+    listAllSites(state);
+    for (const part of parts) part.migrate?.(state);
+  },
 };

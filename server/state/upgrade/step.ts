@@ -13,6 +13,9 @@ export interface Step {
   migrate?(state: State): void;
 }
 
+/** What one subject adds to a step. */
+export type StepPart = Omit<Step, 'level'>;
+
 /** Pairs a rule with its former version, and lets the compiler check that one can stand for the other. */
 export function was<Today extends Rule>(
   today: Today,

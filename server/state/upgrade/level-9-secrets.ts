@@ -1,0 +1,3 @@
+import type { StepPart } from './step.ts';
+
+export const secrets: StepPart = { formerRules: [] };
