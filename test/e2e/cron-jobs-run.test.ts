@@ -101,14 +101,11 @@ test('a signal for the command or for its group reaches the job once, and the co
   expect(await ended).toMatchObject({ status: 'SIGTERM', stdout, stderr: '', reports: ['start', '143'] });
 });
 
-test('SIGKILL for the command also ends the job', async () => {
+test('SIGKILL for the command also ends the job, even in its first moment', async () => {
   // `cat` holds the output of the shell until the job has closed the pipe, so `ended` waits for the job.
-  const { pid, seen, ended } = await start(
-    `mkfifo held; cat held & exec $run -- sh -c 'exec 3>held; echo ready; exec sleep 600'`,
-  );
-  await expect.poll(() => seen.stdout).toBe('ready\n');
-  process.kill(pid, 'SIGKILL');
-  expect((await ended).status).toBe('SIGKILL');
+  const job = `sh -c 'exec 3>held; kill -KILL $1; sleep 20 3>&- >&- 2>&-; echo survived >&3' job $$`;
+  const result = await finished(`mkfifo held; cat held & exec $run -- ${job}`);
+  expect(result).toMatchObject({ status: 'SIGKILL', stdout: '' });
 });
 
 test('the report of the end is repeated after a temporary error', async () => {

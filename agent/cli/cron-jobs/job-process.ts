@@ -7,6 +7,7 @@
  * received that signal too.
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import type { Duplex } from 'node:stream';
 import { hasOtherGroup } from '../lock/process-table.ts';
 import { exitStatusOf, parentShellArgs, requireProgram, statusOfSignal } from '../parent-shell.ts';
 
@@ -37,10 +38,16 @@ kill -s KILL "$job"
 `;
 
 /**
- * Writes its pid to descriptor 3, and replaces itself with the job. Node.js knows only the pid of the job's
- * parent shell.
+ * Writes its pid to descriptor 3, because Node.js knows only the pid of the job's parent shell. It replaces
+ * itself with the job when it gets an answer, which means that the relay has the pid. A job that started
+ * earlier could outlive a SIGKILL for rollcall.
  */
-const tellPid = ['/bin/sh', '-c', `echo $$ >&3; ${requireProgram}; exec "$@" 3>&-`, 'rollcall'];
+const tellPid = [
+  '/bin/sh',
+  '-c',
+  `echo $$ >&3; (read -r _) <&3 || exit; ${requireProgram}; exec "$@" 3>&-`,
+  'rollcall',
+];
 
 export interface JobEnd {
   /**
@@ -56,7 +63,7 @@ export interface JobEnd {
 
 /**
  * Runs the job with the descriptors `outputs` as its standard output and standard error, and calls `onStart`
- * as soon as its process exists. Never rejects. The forwarded signals no longer end this process.
+ * as soon as it runs. Never rejects. The forwarded signals no longer end this process.
  */
 export async function runJob(
   argv: readonly string[],
@@ -72,13 +79,20 @@ export async function runJob(
       env,
       stdio: [0, ...outputs, 'pipe'],
     });
-    shell.stdio?.[3]?.once('data', (line) => {
+    const channel = shell.stdio?.[3] as Duplex | undefined;
+    // The answer fails if a signal has ended the job meanwhile. The exit status reports that.
+    channel?.on('error', () => {});
+    channel?.once('data', (line) => {
       pid = Number(String(line));
-      relay.stdin?.write(line);
+      const letStart = (): void => {
+        channel.write('\n');
+        onStart();
+      };
+      if (relay.stdin) relay.stdin.write(line, letStart);
+      else letStart();
     });
-    if (shell.pid !== undefined) onStart();
     const status = await exitStatusOf(shell);
-    shell.stdio[3]?.destroy();
+    channel?.destroy();
     const signal = [...received].find((name) => statusOfSignal(name) === status);
     return signal ? { status, signal } : { status };
   } catch (error) {
