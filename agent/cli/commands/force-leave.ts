@@ -7,6 +7,7 @@ import { Command } from 'commander';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { remoteAgentAdvice } from '../../../proto/wording/remote-advice.ts';
+import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, HttpError, pathSegment } from '../http-api.ts';
 import { readUnreachable, stateOf } from '../member-list.ts';
@@ -29,13 +30,14 @@ export function command(io: Io): Command {
     .option('--prune', 'remove the member from the member list')
     .option(
       '--revoke',
-      'remove an enrolled host even if it is alive, with its certificate, tokens, services and checks; also revokes a name that the servers do not know',
+      'remove an enrolled host even if it is alive, with its certificate, tokens, services, checks and silences; also revokes a name that the servers do not know',
     )
     .action(async (node: string, options: Options) => {
       const query = { ...(options.prune && { prune: '' }), ...(options.revoke && { revoke: '' }) };
       const api = apiOf(options, io);
       if (!options.revoke && (await runsUnreachable(api, node)))
         throw new Exit(exitFailed, `${stillAlive(node)}. ${remoteAgentAdvice}`);
+      const silencesBefore = await readSilences(api);
       const answer = await api
         .put(`/v1/agent/force-leave/${pathSegment(node)}`, { ...query, by: await authorName(api, io) })
         .catch(async (error) => {
@@ -59,6 +61,8 @@ export function command(io: Io): Command {
       const isAlive = status === statusAlive || status === statusLeaving;
       const name = stripControlChars(node);
       if (isAlive && !isRevoked && !options.revoke) throw new Exit(exitFailed, stillAlive(node));
+      const silences = silenceLines(node, silencesBefore, await readSilences(api));
+      if (silences.length > 0) await io.printError(`${silences.map(stripControlChars).join('\n')}\n`);
       if (options.format === 'json')
         return printJson(io, {
           Node: node,
@@ -90,6 +94,29 @@ async function runsUnreachable(api: Api, node: string): Promise<boolean> {
     await pause(pollMs);
   }
   return false;
+}
+
+/** Returns the silences that are not over, or null if they cannot be read, as with a token that was just revoked. */
+async function readSilences(api: Api): Promise<readonly ApiSilence[] | null> {
+  const all = await api.json('/v1/silences').catch(() => null);
+  return all?.filter(({ ActiveUntil, Next }) => ActiveUntil !== '' || Next !== '') ?? null;
+}
+
+/** Says which silences have ended with the host, and which apply to the next host with its name. */
+function silenceLines(
+  node: string,
+  before: readonly ApiSilence[] | null,
+  after: readonly ApiSilence[] | null,
+): string[] {
+  if (before === null || after === null) return [];
+  const textOf = ({ ID, Maintenance, Cron, Reason }: ApiSilence) =>
+    `the ${Cron ? 'repeating ' : ''}${Maintenance ? 'maintenance' : 'silence'} ${ID} (${Reason})`;
+  const ended = before.filter(({ ID }) => !after.some((each) => each.ID === ID));
+  const kept = after.filter(({ Node }) => Node.toLowerCase() === node.toLowerCase());
+  return [
+    ...ended.map((each) => `Ended ${textOf(each)}.`),
+    ...kept.map((each) => `Kept ${textOf(each)}, which also applies to a new host named ${node}.`),
+  ];
 }
 
 /** The name may be mistyped, and the operator must not believe that a stolen host is locked out then. */

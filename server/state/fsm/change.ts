@@ -58,6 +58,8 @@ export class Change<Used = unknown> {
   raisedLevel: number | null = null;
   /** Set by `clock.step`: how far the tables must move their wall clock times. */
   clockStep: ClockStep | null = null;
+  /** Set by `node.retire` if the host may come back: the silences that have an end then outlast its removal. */
+  keepsLimitedSilences = false;
   /**
    * Brings the tables that follow the catalog, such as problems and the uptime history, up to date with what
    * the command has done so far. That happens at the end of every command anyway. A command calls this

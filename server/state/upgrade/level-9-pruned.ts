@@ -1,3 +1,11 @@
-import type { StepPart } from './step.ts';
+/** The part of the step to level 9 that lets a removal be undone. The rows stay as they are. */
 
-export const pruned: StepPart = { formerRules: [] };
+import { silencesAfterForceLeave } from '../fsm/enrollment/retire-node.ts';
+import { type StepPart, was } from './step.ts';
+
+export const pruned: StepPart = {
+  formerRules: [
+    // `force-leave` ended all silences of the host.
+    was(silencesAfterForceLeave, () => ({})),
+  ],
+};

@@ -27,7 +27,8 @@ import { notificationsOf } from '../../../notify/decide/withheld.ts';
 import type { NodeSet } from '../../../state/catalog/value-index.ts';
 import { appliedNodeError } from '../../../state/fsm/catalog/nodes.ts';
 import { causingRootOf } from '../../../state/fsm/causes/held-back.ts';
-import { isUnenrolledName } from '../../../state/fsm/enrollment/retire-node.ts';
+import { isUnenrolledName, silencesAfterForceLeave } from '../../../state/fsm/enrollment/retire-node.ts';
+import { ruleOf } from '../../../state/fsm/former-rules.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import { namesOf } from '../../../state/fsm/problems/servers.ts';
 import { serviceCounts } from '../../../state/fsm/problems/service-counts.ts';
@@ -73,7 +74,8 @@ export const problemMethods = defineMethods(problemsRpc, {
     access: 'operator:write',
     ...idempotentWrite,
     handle: async ({ node, evenIfAlive = false, evenIfUnknown, by = '' }, request) => {
-      const row = request.consensus.fsm.state.catalog.node(node);
+      const { state } = request.consensus.fsm;
+      const row = state.catalog.node(node);
       if (row?.appliedAs !== undefined)
         throw new ExpectedError('BAD_REQUEST', appliedNodeError(row).error.message);
       // The name comes first, so that a host that enrolls between the two commands is revoked too.
@@ -83,6 +85,8 @@ export const problemMethods = defineMethods(problemsRpc, {
         node,
         isLeaving: false,
         evenIfAlive,
+        // Only `--revoke` sets `evenIfUnknown`.
+        ...ruleOf(state, silencesAfterForceLeave)(evenIfUnknown === true),
       });
       if (isRevoked) await removeFromRaft(request, node);
       return { isRetired, isRevoked, ...(isNameRevoked && { isNameRevoked }) };

@@ -15,6 +15,8 @@ import { forgetInstances } from '../problems/forget-instances.ts';
 import { retireAbsent } from '../problems/nodes.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { turnLimit } from '../silences/maintenance.ts';
+import { orphansOfNode } from '../silences/removed.ts';
+import { endOrphans } from '../silences/table.ts';
 import { count } from '../table.ts';
 import { type EnrollmentChange, type EnrollmentState, removedAt, revokeName, revokeNode } from './state.ts';
 
@@ -22,7 +24,18 @@ export const retireBody = z.object({
   node: boundedName,
   isLeaving: z.boolean(),
   evenIfAlive: z.boolean().optional(),
+  /** See `silencesAfterForceLeave`. Without it, the silences of the node end if this command retires it. */
+  silences: z.enum(['keepLimited', 'end']).exactOptional(),
 });
+type RetireBody = z.infer<typeof retireBody>;
+
+/**
+ * Returns the field of `node.retire` for `force-leave`. That is also a step in reinstalling a host, and the
+ * maintenance for this work must go on. A host that is revoked is not expected back.
+ */
+export function silencesAfterForceLeave(isRevocation: boolean): Pick<RetireBody, 'silences'> {
+  return { silences: isRevocation ? 'end' : 'keepLimited' };
+}
 
 /**
  * How long the servers remember that `rollcall leave` was started on a node. If the node leaves within this
@@ -41,7 +54,7 @@ const retiringMs = 120_000;
  */
 export function applyRetire(
   change: Change<ProblemsState & NodeExitsState & MaintenanceLimitsState> & EnrollmentChange,
-  { node, isLeaving, evenIfAlive }: z.infer<typeof retireBody>,
+  { node, isLeaving, evenIfAlive, silences }: RetireBody,
 ): ApplyResult<{ isRetired: boolean; isRevoked: boolean }> {
   const { state, catalog } = change;
   const row = catalog.node(node);
@@ -53,6 +66,9 @@ export function applyRetire(
   }
   change.markChanged('problems');
   const isRevoked = (row?.state !== 'alive' || evenIfAlive === true) && revokeNode(change, node);
+  change.keepsLimitedSilences = silences === 'keepLimited';
+  // An earlier `force-leave` may have retired the host and kept its silences, so no event would end them now.
+  if (silences === 'end' && row?.state !== 'alive') endOrphans(change, orphansOfNode(node));
   // Other hosts must not wait for the end of a turn that this host can no longer use.
   if ((row?.state !== 'alive' || isRevoked) && state.maintenanceLimits.get(node)?.has(turnLimit)) {
     deleteIn(state.maintenanceLimits, node, turnLimit);

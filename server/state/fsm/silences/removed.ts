@@ -20,11 +20,20 @@ export type IsOrphan = (match: SilenceMatch) => boolean;
 
 const isSame = (pattern: string, name: string) => pattern.toLowerCase() === name.toLowerCase();
 
+/** Returns the test for the silences that name this node or site. */
+export function orphansOfNode(name: string): IsOrphan {
+  return ({ node, labels }) => isSame(node, name) || isSame(labels.site ?? '', name);
+}
+
+/** Whether a silence names this fleet check, or one of its items. */
+export function namesFleetCheck({ check }: SilenceMatch, name: string): boolean {
+  return isSame(check, name) || check.startsWith(`${name}:`);
+}
+
 /** Returns the test for the silences that have lost their subject with this event, or null if none can have. */
 export function orphansOf(change: RemovalChange, event: HealthEvent): IsOrphan | null {
   const { Kind, Node, Check, ServiceName } = event;
-  if (isNodeGone(change, event))
-    return ({ node, labels }) => isSame(node, Node) || isSame(labels.site ?? '', Node);
+  if (isNodeGone(change, event)) return orphansOfNode(Node);
   if (event.Cause !== 'operator') return null;
   if (Kind === 'service.retired' && change.catalog.discovery.of(ServiceName) === undefined)
     return ({ service }) => isSame(service, ServiceName);
@@ -55,6 +64,6 @@ export function orphansOfFleetCheck(
     return fleetCheckOf(row) !== name && matchesSubject(match, silenceSubjectOf(state, named));
   };
   return (match) =>
-    (isSame(match.check, name) || match.check.startsWith(`${name}:`)) &&
+    namesFleetCheck(match, name) &&
     !catalog.names().some((node) => catalog.checksOf(node).some((row) => covers(match, row)));
 }

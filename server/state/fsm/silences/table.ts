@@ -116,8 +116,10 @@ export function removePlansOf(change: Change<SilencesState>, node: string): void
 /** Ends the silences and plans of something that was removed. Returns whether there were any. */
 export function endOrphans(change: Change<SilencesState>, isOrphan: IsOrphan | null): boolean {
   if (isOrphan === null) return false;
+  const isKept = (row: Silence) =>
+    change.keepsLimitedSilences && row.host === undefined && Number.isFinite(lastEnd(row));
   const rows = [...change.state.silences.values()].filter(
-    (row) => endsWithNode(row, change.wallMs) && isOrphan(row.match),
+    (row) => endsWithNode(row, change.wallMs) && isOrphan(row.match) && !isKept(row),
   );
   for (const { id, isMaintenance } of rows) {
     if (isMaintenance) applyMaintenanceEnd(change, { id, action: 'cancelled', by: '', accessorId: '' });

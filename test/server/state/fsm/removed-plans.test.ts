@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { plannedMaintenanceCommands } from '../../../../server/leader/planned-maintenance.ts';
 import type { CommandBody } from '../../../../server/state/fsm/command.ts';
+import { silencesAfterForceLeave } from '../../../../server/state/fsm/enrollment/retire-node.ts';
+import { ruleOf } from '../../../../server/state/fsm/former-rules.ts';
+import { FsmHarness } from '../../fsm-harness.ts';
 import { silenceNodes } from '../../notify/commands.ts';
 import { Teams, target } from '../../notify/teams.ts';
 
@@ -32,4 +35,36 @@ test('the removal of a target cancels no maintenance that is over', () => {
   run.fleet.applyFiles({ targets: [target('nas')] }, true);
   const plans = run.fsm.events.filter(({ Kind }) => Kind === 'maintenance.planned');
   expect(plans.map(({ Evidence }) => Object(Evidence).Action)).toEqual(['added']);
+});
+
+const limited = ['once', 'weekly until', 'silence'];
+
+test.each([
+  ['keeps those that have an end', [false], limited],
+  ['keeps them when it is repeated', [false, false], limited],
+  ['ends all with --revoke', [true], []],
+  ['ends all if --revoke comes later', [false, true], []],
+  ['ends all until the upgrade is finalized', [false], [], 8],
+] as const)('of the silences of a host, force-leave %s', (_, revocations, expected, level?: number) => {
+  for (const exit of ['failure', 'shutdown']) {
+    const harness = new FsmHarness(level);
+    const { state } = harness.fsm;
+    harness.alive('web');
+    const { silence } = silenceNodes('web') as Extract<CommandBody, { kind: 'silence.put' }>;
+    const weekly = (endWallMs: number | null) => ({ cron: '0 3 * * 0', timezone: 'UTC', endWallMs });
+    const plans = { once: null, 'weekly until': weekly(harness.wallMs + 1e9), weekly: weekly(null) };
+    for (const [id, recurring] of Object.entries(plans)) {
+      const plan = { ...silence, id, recurring };
+      harness.commit({ kind: 'silence.putMaintenance', silence: plan, announcement: '', accessorId: '' });
+    }
+    harness.commit({ kind: 'silence.put', silence: { ...silence, id: 'silence' } });
+    harness.commit({ kind: 'silence.put', silence: { ...silence, id: 'of the host' }, host: 'web' });
+    if (exit === 'failure') harness.failed('web');
+    else harness.commit({ kind: 'node.left', node: 'web', life: 1, cause: 'leave' });
+    for (const isRevocation of revocations) {
+      const fields = ruleOf(state, silencesAfterForceLeave)(isRevocation);
+      harness.commit({ kind: 'node.retire', node: 'web', isLeaving: false, ...fields });
+    }
+    expect([...state.silences.keys()]).toEqual(expected);
+  }
 });
