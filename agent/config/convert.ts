@@ -5,10 +5,10 @@
 
 import { hostname } from 'node:os';
 import { basename, extname } from 'node:path';
+import { hostZone } from '../../proto/runtime/host-zone.ts';
 import { isDuration, nameOf, unwrap } from '../../proto/schema/definitions/decode.ts';
 import { checkInput, serviceInput } from '../../proto/schema/definitions.ts';
 import { durationFromNanoseconds, formatDuration } from '../../proto/time/duration.ts';
-import { localTimezone } from '../../proto/time/period.ts';
 import { withConsulKeys } from './definitions/consul-checks.ts';
 import { convertGatus } from './gatus/convert.ts';
 import { readGatusFiles } from './gatus/files.ts';
@@ -64,7 +64,7 @@ export async function convertFiles(path: string, findNodeName = async () => host
 
 async function convertDatabase(path: string, name: string): Promise<Conversion> {
   try {
-    const host = { name, timezone: localTimezone(), nowWallMs: Date.now() };
+    const host = { name, timezone: hostZone().name, nowWallMs: Date.now() };
     const { text, summary } = convertKuma(await readDatabase(path), host);
     return { files: [{ name: yamlName({ path }), text }], problems: [], summary };
   } catch (error) {

@@ -1,7 +1,8 @@
 /** Converts the block `status_page`. A running agent does that too, so this file must not load zod. */
+
+import { hostZone } from '../../proto/runtime/host-zone.ts';
 import type { NoticeKind } from '../../proto/schema/constants.ts';
 import type { AppliedPage, StatusPageSettings } from '../../proto/schema/status-page-settings.ts';
-import { localTimezone } from '../../proto/time/period.ts';
 
 export interface StatusPageConfig {
   readonly title: string;
@@ -34,7 +35,7 @@ export interface StatusPageConfig {
 
 export function statusPageOf({
   title = 'Status',
-  timezone = localTimezone(),
+  timezone = hostZone().name,
   groups = [],
   incidents: notices = [],
   cron_reports: takesCronReports = false,

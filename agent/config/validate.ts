@@ -3,6 +3,7 @@
  * a file position.
  */
 import type { z } from 'zod';
+import { abbreviationsIn } from '../../proto/time/zone-names.ts';
 import { explainUnknownKey } from '../../proto/wording/unknown-key.ts';
 import type { Problems } from './problems.ts';
 import { fileSchema, keysAt } from './schema.ts';
@@ -15,6 +16,7 @@ import {
   pathInFile,
   placeOfKey,
   placeOfValue,
+  plainAt,
   type SourceObject,
   toPlain,
   valueAt,
@@ -48,7 +50,11 @@ export function validateSettings(
       wrong.push(path);
     }
   }
-  return without(settings, wrong);
+  const valid = without(settings, wrong);
+  const blocks = { notify: plainAt(valid, ['notify']), status_page: plainAt(valid, ['status_page']) };
+  for (const { path, message } of abbreviationsIn(blocks))
+    problems.refusal(placeOfValue(valid, path), pathInFile(valueAt(valid, path), path), message);
+  return valid;
 }
 
 function reportUnknownKey(path: Path, settings: SourceObject, problems: Problems): void {

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { logoRule, readLogo } from '../status-page/logo.ts';
 import { Calendar, hasZone } from '../time/period.ts';
 import { noticeKinds } from './constants.ts';
-import { isTimezone } from './notify/hours.ts';
+import { timezone } from './notify/settings.ts';
 
 /** Maximum length of the applied block as JSON, in characters. */
 export const appliedPageLengthMax = 256 * 1024;
@@ -99,12 +99,9 @@ export const statusPageSchema = z
         error: `${logoRule}, written as data:image/png;base64,… or uploaded on the web page`,
       })
       .describe('A PNG, JPEG or WebP image of at most 32 KiB, as `data:image/png;base64,…`.'),
-    timezone: z
-      .string()
-      .refine(isTimezone, { error: 'must be a time zone such as Europe/Berlin' })
-      .describe(
-        'Time zone in which the days on the status page begin and end, and of times without a zone in `incidents`; default: the time zone of this host. `rollcall apply` stores that of the cluster with the first such time.',
-      ),
+    timezone: timezone.describe(
+      'Time zone in which the days on the status page begin and end, and of times without a zone in `incidents`; default: the time zone of this host. `rollcall apply` stores that of the cluster with the first such time.',
+    ),
     groups: z
       .array(group)
       .max(pageSizeMax.groups, `a page has at most ${pageSizeMax.groups} groups`)

@@ -7,13 +7,6 @@ import { TimeZone } from './time-zone.ts';
 
 const dayMs = 86_400_000;
 
-/** The name of this host's time zone. */
-export function localTimezone(): string {
-  // The name is undefined or Etc/Unknown if `TZ` is set to an unknown time zone.
-  const name: string | undefined = new Intl.DateTimeFormat().resolvedOptions().timeZone;
-  return name === undefined || name === 'Etc/Unknown' ? 'UTC' : name;
-}
-
 /** Whether a date with a time ends in `Z` or in an offset such as `+01:00`. */
 export function hasZone(time: string): boolean {
   return /(Z|[+-]\d\d:?\d\d)$/i.test(time);

@@ -1,9 +1,9 @@
 /** `rollcall history NODE|SERVICE|CHECK`: status over time, number of changes and uptime. */
 
 import { Command } from 'commander';
+import { hostZone } from '../../../proto/runtime/host-zone.ts';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import { localTimezone } from '../../../proto/time/period.ts';
 import { storedCheckId } from '../../../proto/wording/plain-words.ts';
 import type { ApiHistory, ApiSpan } from '../../api/http/events/history-schemas.ts';
 import { apiOf, printJson, type SharedOptions, wholeNumber, withAgent } from '../common-options.ts';
@@ -124,7 +124,7 @@ async function uptimeHistory(
   { since }: Options,
 ): Promise<ShownHistory[]> {
   const path = `/v1/events/history/${kind}/${encodeURIComponent(name)}` as const;
-  const found = await api.json(path, { since, timezone: localTimezone() }).catch((error) => {
+  const found = await api.json(path, { since, timezone: hostZone().name }).catch((error) => {
     // Ignore 403 and 404: the name may belong to a check and not to a service, and the token may lack
     // `service:read` for that name.
     if (error instanceof HttpError && [403, 404].includes(error.status)) return null;
@@ -146,7 +146,7 @@ function readHistory(api: Api, { node, check }: Subject, { since }: Options): Pr
     node,
     check: check === '' ? undefined : check,
     since,
-    timezone: localTimezone(),
+    timezone: hostZone().name,
   });
 }
 

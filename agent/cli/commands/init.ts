@@ -7,6 +7,7 @@ import { Command } from 'commander';
 import { fingerprintOf, formatJoinToken, makeJoinSecret } from '../../../proto/enrollment/join-token.ts';
 import { formatAddress } from '../../../proto/parse/address.ts';
 import { hostRandom } from '../../../proto/runtime/host-random.ts';
+import { hostZone, hostZoneAdvice } from '../../../proto/runtime/host-zone.ts';
 import { addressToSave, savedAddressPath } from '../../config/address/saved-address.ts';
 import { type EnrollmentPlan, type PlanRequest, planEnrollment } from '../../config/enrollment-file.ts';
 import { createCa } from '../../link/enrollment/x509.ts';
@@ -71,6 +72,8 @@ export function command(io: Io): Command {
       await printResult(files, plan, init, format, io);
       for (const text of access.paragraphs)
         await (format === 'json' ? io.printError(text) : io.print(`\n${text}`));
+      const { doubt } = hostZone();
+      if (doubt) await io.printError(`warning: ${doubt} ${hostZoneAdvice}\n`);
     });
 }
 

@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander';
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Figures, Report } from '../../../proto/schema/report.ts';
-import { Calendar, localTimezone } from '../../../proto/time/period.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 import { figureColumns, formatSeconds, kindTitles, notesOf, periodText } from '../../api/text/report.ts';
 import { type AgentOptions, apiOf, printJson, withConnection } from '../common-options.ts';
 import { type Api, HttpError } from '../http-api.ts';
@@ -30,7 +30,7 @@ export function command(io: Io): Command {
     )
     .option('--since <time>', 'start: a duration such as 30d, a day or a time (default: 30d)')
     .option('--until <time>', 'end, in the same form; a day means its start (default: now)')
-    .option('--timezone <name>', 'of days and months, such as Europe/Berlin (default: that of this host)')
+    .option('--timezone <name>', 'of days and months, such as Europe/Berlin (default: that of the cluster)')
     .addOption(
       new Option('--kind <kind>', 'only one kind; `target` means websites and devices').choices(reportKinds),
     )
@@ -43,7 +43,7 @@ export function command(io: Io): Command {
 }
 
 async function show(names: readonly string[], options: Options, io: Io): Promise<void> {
-  const { month, since, until, timezone = localTimezone(), kind, daily = false, format } = options;
+  const { month, since, until, timezone, kind, daily = false, format } = options;
   const api = apiOf(options, io);
   if (options.site !== undefined) await readSiteNodes(api, options.site);
   const query = { site: options.site, month, since, until, timezone, kind, name: names };
@@ -52,7 +52,7 @@ async function show(names: readonly string[], options: Options, io: Io): Promise
     .catch((error) => {
       throw error instanceof HttpError && error.status === 400 ? new Exit(exitUsage, error.message) : error;
     })) as Report;
-  const report = daily ? await withDays(totals, api) : totals;
+  const report = daily ? await withDays(totals, timezone, api) : totals;
   const missing = names.filter((name) => !report.Rows.some(({ Name }) => Name === name));
   if (missing.length > 0 || report.Rows.length === 0) await warnIfHidden(api, io);
   const notes = notesOf(report).map((note) => `${note}\n`);
@@ -75,8 +75,8 @@ async function show(names: readonly string[], options: Options, io: Io): Promise
 }
 
 /** Asks for the days of a few names at a time, because one response has at most 100,000 days. */
-async function withDays(report: Report, api: Api): Promise<Report> {
-  const period = { since: report.Since, until: report.Until, timezone: report.Timezone, daily: 'true' };
+async function withDays(report: Report, timezone: string | undefined, api: Api): Promise<Report> {
+  const period = { since: report.Since, until: report.Until, timezone, daily: 'true' };
   const names = [...new Set(report.Rows.map(({ Name }) => Name))];
   const days = new Map<string, Report['Rows'][number]['Days']>();
   while (names.length > 0) {

@@ -6,8 +6,8 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { messageOf } from '../../../proto/errors.ts';
+import { hostZone } from '../../../proto/runtime/host-zone.ts';
 import { reportDelayMsMax } from '../../../proto/schema/constants.ts';
-import { localTimezone } from '../../../proto/time/period.ts';
 import { type AgentOptions, apiOf, tlsOf } from '../common-options.ts';
 import { Api, HttpError, pathSegment, problemOf, unreachable } from '../http-api.ts';
 import { Exit, exitUsage, type Io } from '../terminal.ts';
@@ -95,7 +95,7 @@ export class JobReports {
     if (delayMs > 0) query.set('delay_ms', `${delayMs}`);
     const limits = { signal: AbortSignal.timeout(answerMs), headersTimeoutMs: 0, bodyTimeoutMs: 0 };
     // Cronie passes its `CRON_TZ` on to the job.
-    const zone = { 'X-Rollcall-Timezone': encodeURI(this.#io.env.CRON_TZ || localTimezone()) };
+    const zone = { 'X-Rollcall-Timezone': encodeURI(hostZone(this.#io.env.CRON_TZ || undefined).name) };
     const response = await api
       .send(`${url}/${what}?${query}`, { method: 'POST', headers: { ...headers, ...zone }, body, ...limits })
       .catch((error: unknown) => {

@@ -3,8 +3,9 @@
  * offset.
  */
 import { InvalidArgumentError } from 'commander';
+import { hostZone } from '../../../proto/runtime/host-zone.ts';
 import { observedAt } from '../../../proto/schema/event-time.ts';
-import { Calendar, localTimezone } from '../../../proto/time/period.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 import type { Api } from '../http-api.ts';
 import { type Period, type SelectionOptions, searchLog } from './event-client.ts';
 
@@ -12,7 +13,7 @@ const pageEvents = 500;
 
 /** Parser of an option that is a point in time; returns Unix milliseconds. */
 export function pointInTime(text: string): number {
-  const wallMs = new Calendar(localTimezone()).parse(text, Date.now());
+  const wallMs = new Calendar(hostZone().name).parse(text, Date.now());
   if (wallMs !== null) return wallMs;
   throw new InvalidArgumentError(
     'It must be a duration such as 1h or 7d, a day such as 2026-11-22, or a time such as 2026-11-22T03:00.',

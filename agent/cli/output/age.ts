@@ -2,7 +2,10 @@
  * Formats times as ages for a terminal. Output to a pipe or a file, and `--format json`, use full timestamps,
  * because an age would soon be wrong.
  */
+
+import { hostZone } from '../../../proto/runtime/host-zone.ts';
 import { durationText } from '../../../proto/time/duration.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 import { type Display, isTerminal } from '../terminal.ts';
 
 /**
@@ -27,11 +30,8 @@ export function relativeTime(time: string, nowWallMs = Date.now()): string {
 
 /** Formats a time in the local time zone, such as `20:41:05`. The date is added if it is not today. */
 export function clockTime(time: string, nowWallMs = Date.now()): string {
-  const date = new Date(time);
-  const two = (value: number) => String(value).padStart(2, '0');
-  const clock = [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(':');
-  if (date.toDateString() === new Date(nowWallMs).toDateString()) return clock;
-  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clock}`;
+  const [calendar, wallMs] = [new Calendar(hostZone().name), Date.parse(time)];
+  return Number.isNaN(wallMs) ? time : calendar.text(wallMs).replace(`${calendar.date(nowWallMs)} `, '');
 }
 
 /** Returns the banner for outdated data, such as `STALE: data of 20:41:05, 25 s ago`. */

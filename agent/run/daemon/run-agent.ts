@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { findOpenFileError } from '../../../checks/open-file-limits.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { hostZone, hostZoneAdvice } from '../../../proto/runtime/host-zone.ts';
 import { timeBudget } from '../../../proto/runtime/listeners/time-budget.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
@@ -60,6 +61,8 @@ export async function runAgent(
 ): Promise<{ reason: string; exitCode: number }> {
   if (config.remote === null) startThreadEarly();
   const logger = makeLogger(config);
+  const { doubt } = hostZone();
+  if (doubt) logger.warn(`${doubt} ${hostZoneAdvice}`);
   const manager = serviceManager(logger);
   const uncaught = handleUncaughtErrors(logger);
   const tls = new TlsReloader();

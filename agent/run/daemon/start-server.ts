@@ -3,10 +3,10 @@
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import { keyToBase64 } from '../../../proto/gossip/encryption.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
+import { hostZone } from '../../../proto/runtime/host-zone.ts';
 import { connectionLimit } from '../../../proto/runtime/listeners/connection-limit.ts';
 import { requireFreeSpace } from '../../../proto/runtime/store/free-space.ts';
 import type { PortTester } from '../../../proto/schema/rpc/liveness.ts';
-import { localTimezone } from '../../../proto/time/period.ts';
 import { EnrollmentExchanges } from '../../../server/api/enrollment/exchanges.ts';
 import { RpcTransport } from '../../../server/api/rpc/transport.ts';
 import { checkCertificate } from '../../../server/authority.ts';
@@ -112,7 +112,7 @@ export async function startServer(
     config: {
       name: identity.node,
       datacenter: config.datacenter,
-      timezone: localTimezone(),
+      timezone: hostZone().name,
       expect: config.bootstrapExpect,
       singleVoterWaitMs,
       consensus: { tickMs: tickMs * config.raftMultiplier },

@@ -5,6 +5,7 @@ import { isInImage } from '../../../checks/host/image.ts';
 import { messageOf } from '../../../proto/errors.ts';
 import { formatAddress, parseAddress } from '../../../proto/parse/address.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
+import { hostZone, hostZoneAdvice } from '../../../proto/runtime/host-zone.ts';
 import {
   type Diagnosis,
   type Finding,
@@ -66,6 +67,7 @@ export async function diagnose(
       return { servers: examineLink(agent), ...(names && { names }), clock };
     return examineGossipCluster(config, agent, read, { ports, names, clock });
   };
+  const { doubt } = hostZone();
   const subjects = {
     ...(ports && { ports }),
     ...examineCluster(),
@@ -74,6 +76,7 @@ export async function diagnose(
     ...(agent && { receivers: examineReceivers(agent) }),
     heartbeat: examineHeartbeat(config, agent),
     ...(agent && { config: examineConfigFiles(config) }),
+    ...(doubt && { timezone: Promise.resolve([warning(doubt, hostZoneAdvice)]) }),
     rights: examineRights(config),
     ...((config.hostRoot !== null || isInImage()) && { host: examineHostRoot(config) }),
     disk: examineDisk(config),

@@ -5,7 +5,7 @@ import type { EditableKind } from '../../../proto/schema/api/definitions.ts';
 import { addressTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { parseDuration } from '../../../proto/time/duration.ts';
-import { TimeZone } from '../../../proto/time/time-zone.ts';
+import { zoneError } from '../../../proto/time/zone-names.ts';
 import { authorization, type Compound, jsonAssertion, parentNodes } from './compounds.ts';
 
 /** An entry of `targets` or `cron_jobs`, as in a file. */
@@ -91,8 +91,7 @@ export const durationInput: Pick<Field, 'parse' | 'mistakeOf'> = {
 };
 export const zoneInput: Pick<Field, 'suggestions' | 'mistakeOf'> = {
   suggestions: ['UTC', ...Intl.supportedValuesOf('timeZone')],
-  mistakeOf: (text) =>
-    TimeZone.named(text) ? undefined : 'must be a time zone such as UTC or Europe/Berlin',
+  mistakeOf: (text) => zoneError(text) ?? undefined,
 };
 /** Puts `https://` before an address that has no scheme. */
 export const withScheme = (text: string) => (/^\w+:?\/\/|^https?:/i.test(text) ? text : `https://${text}`);

@@ -7,7 +7,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Availability } from '../../../proto/schema/status-page.ts';
 import { durationText } from '../../../proto/time/duration.ts';
-import { Calendar, localTimezone } from '../../../proto/time/period.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 import { outputText } from '../../../proto/wording/check-output.ts';
 import type { ApiHistory, ApiSpan } from '../../api/http/events/history-schemas.ts';
 import { withParams } from '../data/api.ts';
@@ -24,6 +24,7 @@ import {
   ranges,
   type Timeline,
 } from '../text/history.ts';
+import { browserZone } from '../text/plans.ts';
 import { formatShare, formatTime } from '../text/time.ts';
 import { StatusBar } from './status-bar.tsx';
 import { DayBoxes } from './uptime.tsx';
@@ -74,7 +75,7 @@ export function AvailabilityHistory({
   isSite?: boolean;
   charts?: Charts;
 }) {
-  const timezone = localTimezone();
+  const timezone = browserZone;
   const calendar = new Calendar(timezone);
   // Load one extra day, so that the bar covers 30 whole days.
   const since = calendar.date(calendar.dayStart(Date.now(), -daysShown));

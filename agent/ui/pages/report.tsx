@@ -2,7 +2,7 @@
 
 import { reportKinds } from '../../../proto/schema/node-kind.ts';
 import type { Report as ApiReport } from '../../../proto/schema/report.ts';
-import { Calendar, localTimezone } from '../../../proto/time/period.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 import { figureColumns, kindTitles, notesOf, periodText } from '../../api/text/report.ts';
 import { ActionButton } from '../action/action.tsx';
 import { type Params, request, withParams } from '../data/api.ts';
@@ -12,6 +12,7 @@ import { usePager } from '../parts/pager.tsx';
 import { Choice, SearchBar } from '../parts/search.tsx';
 import { type Columns, Table } from '../parts/table.tsx';
 import { nodeHref, query, serviceHref } from '../route.ts';
+import { browserZone } from '../text/plans.ts';
 import { formatShare } from '../text/time.ts';
 
 const everyMs = 60_000;
@@ -67,7 +68,7 @@ export function Report() {
   const params = {
     ...Object.fromEntries(names.map((name) => [name, query(name)])),
     ...(Object.hasOwn(recent, query('month')) && { month: '', since: query('month') }),
-    timezone: query('timezone') || localTimezone(),
+    timezone: query('timezone'),
   };
   const pager = usePager(rowsPerPage, JSON.stringify(params));
   const [report] = usePolled<ApiReport>(withParams('/v1/report', { ...params, ...pager.page }), everyMs);
@@ -83,7 +84,7 @@ export function Report() {
           options={[...Object.keys(recent), ...months()]}
           titles={recent}
         />
-        <Choice name="timezone" label="Time zone" none="Local time" options={zones} />
+        <Choice name="timezone" label="Time zone" none="That of the cluster" options={zones} />
         <Choice name="kind" label="Kind" none="Any kind" options={reportKinds} titles={kindTitles} />
       </SearchBar>
       {report === undefined && <p class="quiet">Loading the report …</p>}
@@ -112,7 +113,7 @@ export function Report() {
 
 /** Returns the selectable months as `YYYY-MM`, newest first. */
 function months(): string[] {
-  const [year = 0, month = 0] = new Calendar(localTimezone()).date(Date.now()).split('-').map(Number);
+  const [year = 0, month = 0] = new Calendar(browserZone).date(Date.now()).split('-').map(Number);
   return Array.from({ length: monthsOffered }, (_, back) =>
     new Date(Date.UTC(year, month - 1 - back)).toISOString().slice(0, 7),
   );

@@ -1,6 +1,7 @@
 /** Types and calculations for the status histories and daily uptime of checks, nodes and services. */
 import type { Availability } from '../../../proto/schema/status-page.ts';
-import { Calendar, localTimezone } from '../../../proto/time/period.ts';
+import { Calendar } from '../../../proto/time/period.ts';
+import { browserZone } from './plans.ts';
 
 /** What the histories of checks, nodes and services have in common. */
 export interface Timeline {
@@ -60,7 +61,7 @@ export function periodOf({ From, To }: Span, { Until }: Timeline): Period {
  * and today is last.
  */
 export function daysOfCheck(history: Timeline, days: number): Day[] {
-  const calendar = new Calendar(localTimezone());
+  const calendar = new Calendar(browserZone);
   const untilWallMs = Date.parse(history.Until);
   const spans = history.Spans.map((span) => ({ status: span.Status, ...periodOf(span, history) }));
   const starts = calendar.dayStarts(calendar.dayStart(untilWallMs, 1 - days), untilWallMs + 1);

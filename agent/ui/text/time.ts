@@ -1,6 +1,7 @@
 /** Times for people: in the time zone and the language of the browser. */
-import { Calendar, localTimezone } from '../../../proto/time/period.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 import { formatJobTimes } from '../../../proto/wording/job-times.ts';
+import { browserZone } from './plans.ts';
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -83,6 +84,6 @@ export function formatShare(share: number): string {
 }
 
 /** Converts RFC 3339 to the value of a `datetime-local` input. */
-export function inputTime(time: string, zone = localTimezone()): string {
+export function inputTime(time: string, zone = browserZone): string {
   return time && new Calendar(zone).text(Date.parse(time)).slice(0, 16).replace(' ', 'T');
 }

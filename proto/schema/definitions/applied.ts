@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { isHost } from '../../parse/address.ts';
 import { hasLiteralSecret } from '../../secrets/literal-secrets.ts';
 import { parseCron } from '../../time/cron.ts';
+import { zoneError } from '../../time/zone-names.ts';
 import { formatPath } from '../../wording/key-path.ts';
 import { findTitleError, titleLengthMax } from '../../wording/node-title.ts';
 import { type AppliedRight, referencesIn, rightsNeeded } from '../applied-rights.ts';
@@ -16,7 +17,15 @@ import { factsOf, networkTypes } from '../check-type-table.ts';
 import type { definitionKinds } from '../constants.ts';
 import { defaultCheckIds, isDefaultCheckId } from '../default-checks.ts';
 import { nodeMeta, nodeNamePattern, nodeNameRule } from '../node-meta.ts';
-import { buildCheck, type CheckDefinition, type CheckInput, checkInput, type Finding } from './check.ts';
+import { isTimezone } from '../notify/hours.ts';
+import {
+  buildCheck,
+  type CheckDefinition,
+  type CheckInput,
+  checkInput,
+  type Finding,
+  refusedZone,
+} from './check.ts';
 import { type Decoded, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
 import { duration, type Refuse, textOrList } from './fields.ts';
@@ -368,12 +377,12 @@ function inStoredZone<Check extends { cron?: string | undefined; timezone?: stri
 }
 
 function buildCronJob(raw: Raw<'cron_jobs'>, parsing: Parsing): CronJob {
-  const { refuse, decoded } = parsing;
+  const { refuse, decoded, found } = parsing;
   const { cron, every, timezone = 'UTC', grace = graceMsDefault } = raw;
   if (cron !== undefined) {
     const parsed = parseCron(cron, timezone);
-    if (!parsed.ok && parseCron(cron, 'UTC').ok)
-      refuse('timezone', 'must be a time zone such as Europe/Berlin');
+    found.warnings.push(...refusedZone(raw.timezone, decoded.spelt(['timezone'])));
+    if (!isTimezone(timezone)) refuse('timezone', zoneError(timezone)!);
     else if (!parsed.ok) refuse('cron', parsed.message);
     if (every !== undefined) refuse('every', 'cannot be combined with cron');
   } else if (every === undefined) {

@@ -1,12 +1,15 @@
 /** Check definitions: Consul's fields and our own, with defaults. */
 
 import * as z from 'zod';
+import { hostZone } from '../../runtime/host-zone.ts';
 import { parseCron } from '../../time/cron.ts';
-import { localTimezone } from '../../time/period.ts';
+import { abbreviationError, zoneError } from '../../time/zone-names.ts';
+import { zoneOf } from '../../time/zone-rule.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';
 import type { Dependency } from '../check-labels.ts';
 import { isDefaultCheckId } from '../default-checks.ts';
+import { isTimezone } from '../notify/hours.ts';
 import { type CheckSpec, checkTypeSchemas } from './check-types.ts';
 import { type Decoded, type DecodeOptions, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
@@ -288,6 +291,7 @@ export function buildCheck(
     const { key, message, isRefused } = mistake;
     found.warnings.push({ ...problem(place(key), message), ...(isRefused && { isRefused }) });
   }
+  found.warnings.push(...refusedZone(raw.timezone, place('timezone')));
   const failuresBeforeCritical = Math.max(1, raw.failures_before_critical ?? 1);
   const failuresBeforeWarning = Math.max(1, raw.failures_before_warning ?? failuresBeforeCritical);
   if (failuresBeforeWarning > failuresBeforeCritical) {
@@ -412,6 +416,12 @@ function whyUnused(key: string, raw: CheckInput, schema: AnyCheckType): string {
   return `has no meaning for a check of type ${schema.type}`;
 }
 
+/** Refuses an abbreviation with which the definition can run. A zone that does not exist is an error instead. */
+export function refusedZone(name: string | undefined, path: Path): DefinitionProblem[] {
+  const message = abbreviationError(name);
+  return message !== null && isTimezone(name!) ? [{ ...problem(path, message), isRefused: true }] : [];
+}
+
 /**
  * Whether a field is really set. Consul's API clients send all fields, with an empty value such as '' or 0
  * for those that are not set.
@@ -439,10 +449,12 @@ function timetable(
     return Math.max(intervalMsMin, value);
   };
   const interval = positive('interval');
-  const cron = raw.cron ? { expression: raw.cron, timezone: raw.timezone ?? localTimezone() } : null;
+  const zones = { written: raw.timezone, ofHost: () => hostZone().name };
+  const cron = raw.cron ? { expression: raw.cron, timezone: zoneOf('check of a host', zones) } : null;
   if (cron !== null) {
     const parsed = parseCron(cron.expression, cron.timezone);
-    if (!parsed.ok) refuse('cron', parsed.message);
+    if (!isTimezone(cron.timezone)) refuse('timezone', zoneError(cron.timezone)!);
+    else if (!parsed.ok) refuse('cron', parsed.message);
     if (interval !== null) refuse('cron', 'cannot be combined with interval');
   }
   const isTimed = interval !== null || cron !== null || isFaulty('interval') || isFaulty('cron');

@@ -1,6 +1,7 @@
 /** The schema of the `notify` block in the configuration of servers. That of a receiver is in `receivers.ts`. */
 import * as z from 'zod';
 import { durationRule, parseDuration } from '../../time/duration.ts';
+import { zoneError } from '../../time/zone-names.ts';
 import { isTimezone, parseTimeRange, parseWeekdays } from './hours.ts';
 import { findTemplateError } from './placeholders.ts';
 import { receiverConfig } from './receivers.ts';
@@ -19,7 +20,8 @@ const texts = z.union(
   'must be a text or a list of texts',
 );
 const httpUrl = z.url({ protocol: /^https?$/, error: 'must be a URL such as https://rollcall.example.com' });
-const timezone = z.string().refine(isTimezone, 'must be a time zone such as Europe/Berlin');
+/** An abbreviation that Node.js knows is valid in stored data. `abbreviationsIn` refuses it in new input. */
+export const timezone = z.string().refine(isTimezone, { error: ({ input }) => zoneError(`${input}`)! });
 const severity = z.enum(['critical', 'warning']);
 const kind = z.enum(['check', 'node', 'service']);
 

@@ -3,7 +3,7 @@ import { customerNoticeLimits } from '../../../proto/schema/constants.ts';
 import type { AppliedChange } from '../../../proto/schema/rpc/applied.ts';
 import type { AppliedPage } from '../../../proto/schema/status-page-settings.ts';
 import { fileNoticeId } from '../../../proto/status-page/notice-id.ts';
-import { Calendar, localTimezone } from '../../../proto/time/period.ts';
+import { Calendar } from '../../../proto/time/period.ts';
 import type { CustomerNotice } from '../../state/fsm/notify/customer-notices.ts';
 import type { State } from '../../state/fsm/state.ts';
 
@@ -18,7 +18,7 @@ export interface NoticeMove {
 /** A notice that the web page already has is left alone, so that `--for-page` does not undo its end. */
 export function planNoticeMoves(
   { customerNotices }: Pick<State, 'customerNotices'>,
-  { incidents: notices = [], timezone = localTimezone() }: AppliedPage,
+  { incidents: notices = [], timezone = 'UTC' }: AppliedPage,
   isForPage: boolean,
 ): NoticeMove[] {
   const wallMsOf = (time: string) => new Calendar(timezone).parse(time, 0)!;

@@ -24,7 +24,7 @@ import { joinNames } from '../../../proto/wording/join-names.ts';
 import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
-import { keptZoneText, withZones } from './timezones.ts';
+import { keptZoneText, refuseAbbreviations, withZones } from './timezones.ts';
 
 export const takenOverText = 'the web page can no longer change a definition that a file takes over';
 
@@ -77,6 +77,7 @@ export function planNotify(
   if (submitted === useFiles)
     return { block: null, changes: changesOf(stored, {}), unchanged: 0, warnings: [] };
   const valid = validated(isRecord(submitted) ? withSecrets(submitted, stored) : submitted);
+  refuseAbbreviations({ notify: valid });
   const { value: routes, keptZone } = withZones(valid.routes ?? [], stored.routes ?? [], timezone);
   const given = valid.routes ? validated({ ...valid, routes }) : valid;
   const givenParts = partsOf(given);

@@ -6,6 +6,7 @@ import { statusSettingsInput } from '../../../proto/schema/api/status-settings.t
 import { parseUntrusted } from '../../../proto/schema/parse-untrusted.ts';
 import { appliedPageSchema } from '../../../proto/schema/status-page-settings.ts';
 import { entriesOfNode } from '../../../proto/status-page/published-nodes.ts';
+import { abbreviationError } from '../../../proto/time/zone-names.ts';
 import type { Path } from '../../../proto/wording/key-path.ts';
 import { storedPage } from '../../state/fsm/applied/state.ts';
 import type { State } from '../../state/fsm/state.ts';
@@ -25,6 +26,8 @@ export function planPageEdit(state: Readonly<State>, json: string) {
   for (const [key, value] of Object.entries(Seen))
     if (!isDeepStrictEqual(before[key] ?? null, value))
       throw conflict(`somebody else has changed status_page.${key} in the meantime`);
+  const message = abbreviationError(Values.timezone);
+  if (message !== null) throw invalidFields([{ path: ['timezone'], message }]);
   const kept = Object.entries({ ...stored, ...Values }).filter(([, value]) => value !== null);
   const page = parsed(parseUntrusted(appliedPageSchema, Object.fromEntries(kept)));
   for (const { node, name } of page.groups?.flatMap(({ services }) => services) ?? []) {

@@ -23,6 +23,7 @@ import { entryOf } from './editor-keys.ts';
 import { type NoticeMove, planNoticeMoves, whyNotPosted } from './notice-handover.ts';
 import { takenOverText } from './notify-plan.ts';
 import type { Plan } from './plan.ts';
+import { refuseAbbreviations } from './timezones.ts';
 
 type PageState = Pick<State, 'appliedStatusPage' | 'statusKeysOfPage'>;
 
@@ -63,6 +64,7 @@ export function planStatusPage(
     };
   const { data: given, error } = parseUntrusted(appliedPageSchema, tryParseJson(fitting(submitted)));
   if (given === undefined) throw invalid(error.issues[0]!.path as Path, error.issues[0]!.message);
+  refuseAbbreviations({ status_page: given });
   const kept = Object.entries(storedPage(state)).filter(([key]) => !prune || statusKeysOfPage.includes(key));
   const block: AppliedPage = { ...Object.fromEntries(kept), ...given };
   // As in `timezones.ts`: new times are stored with the cluster's zone, and stored times keep theirs.

@@ -4,6 +4,9 @@
  * while it is written the same, it keeps its zone, which is UTC if none is stored.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { ExpectedError } from '../../../proto/errors.ts';
+import { abbreviationsIn } from '../../../proto/time/zone-names.ts';
+import { formatPath } from '../../../proto/wording/key-path.ts';
 import { checksOf, entryOf } from './editor-keys.ts';
 
 export interface Zoned<Value> {
@@ -38,6 +41,12 @@ export function definitionWithZones(given: unknown, stored: unknown, clusterZone
     ? withZones(checks, checksOf(stored)[1], clusterZone)
     : withZones([given], [stored], clusterZone);
   return { value: isTarget ? { ...(given as object), [key]: value } : value[0], keptZone };
+}
+
+/** Throws BAD_REQUEST if one of these submitted blocks has an abbreviation as a zone. */
+export function refuseAbbreviations(blocks: Parameters<typeof abbreviationsIn>[0]): void {
+  const [found] = abbreviationsIn(blocks);
+  if (found) throw new ExpectedError('BAD_REQUEST', `${formatPath(found.path)}: ${found.message}`);
 }
 
 export function keptZoneText(keptZone: string): string {

@@ -5,12 +5,17 @@
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { availabilityDays } from '../../../../proto/schema/constants.ts';
 import { Calendar } from '../../../../proto/time/period.ts';
+import { zoneError } from '../../../../proto/time/zone-names.ts';
+import { zoneOf } from '../../../../proto/time/zone-rule.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
 
 /** Returns the time zone that the request names, or else that of the cluster. */
 export async function timezoneOf(request: ApiRequest, rpc: RouteContext['rpc']): Promise<string> {
-  return request.get('timezone') || clusterTimezone(rpc);
+  const written = request.get('timezone');
+  const mistake = written && zoneError(written);
+  if (mistake) throw new ExpectedError('BAD_REQUEST', `Invalid timezone: it ${mistake}`);
+  return zoneOf('report', { written, ofCluster: written ? undefined : await clusterTimezone(rpc) });
 }
 
 export async function clusterTimezone(rpc: RouteContext['rpc']): Promise<string> {

@@ -11,6 +11,7 @@ import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { SilenceDraft, SilenceStatus } from '../../../../proto/schema/rpc/silences.ts';
 import { formatDuration } from '../../../../proto/time/duration.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
+import { zoneError } from '../../../../proto/time/zone-names.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import { clusterTimezone } from '../events/periods.ts';
@@ -160,6 +161,8 @@ async function parseSilence(request: ApiRequest, context: RouteContext, id: stri
   if (by === '') throw invalid('By: who wants the silence?');
   if (reason === '') throw invalid('Reason: others need to know it');
   if (cron === '' && (timezone !== '' || end !== '')) throw invalid('Cron: Timezone and End need it');
+  const mistake = timezone && zoneError(timezone);
+  if (mistake) throw invalid(`Timezone: it ${mistake}`);
   const startWallMs = timeOf('Start', start);
   const endWallMs = timeOf('End', end);
   const lastWallMs = cron === '' && startWallMs !== null ? startWallMs + durationMs : endWallMs;

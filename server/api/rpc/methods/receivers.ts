@@ -8,12 +8,12 @@ import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definiti
 import { openByRoutes, openText, unroutedSeverity } from '../../../../proto/schema/notify/audience.ts';
 import type { NotifyConfig } from '../../../../proto/schema/notify/config.ts';
 import { notifyConfigOf, pageUrlOf } from '../../../../proto/schema/notify/config-of.ts';
-import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
 import { restReceivers } from '../../../../proto/schema/notify/routes.ts';
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import type { Destination } from '../../../../proto/secrets/secrets.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
+import { zoneError } from '../../../../proto/time/zone-names.ts';
 import { parseHeartbeat, planHeartbeat } from '../../../leader/applied/heartbeat-plan.ts';
 import { hideSecrets } from '../../../leader/applied/notify-secrets.ts';
 import {
@@ -139,8 +139,8 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const timezone = Intl.supportedValuesOf('timeZone').find((each) => each.endsWith(`/${zone}`)) ?? zone;
       if (pageUrl !== '' && !(/^https?:\/\/[^\s?#@]+$/.test(pageUrl) && URL.canParse(pageUrl)))
         throw new ExpectedError('BAD_REQUEST', 'the link must be a URL such as https://rollcall.example.com');
-      if (timezone !== '' && !isTimezone(timezone))
-        throw new ExpectedError('BAD_REQUEST', 'the time zone must be a name such as Europe/Berlin');
+      const mistake = given.timezone && timezone && zoneError(timezone);
+      if (mistake) throw new ExpectedError('BAD_REQUEST', `the time zone ${mistake}`);
       const { by = '' } = given;
       await proposeAs(request, by, { kind: 'notify.settings', pageUrl, timezone });
       context.logger.info(
