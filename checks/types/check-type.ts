@@ -7,6 +7,7 @@ import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
 import type { KubernetesNode } from '../../proto/schema/kubernetes-nodes.ts';
+import type { CheckCause } from '../../proto/schema/result-cause.ts';
 import type { Redact } from '../../proto/secrets/redact.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
 import type { Metric } from '../perfdata.ts';
@@ -20,6 +21,8 @@ export interface CheckResult {
    * check type may add a sentence of its own.
    */
   readonly output: string;
+  /** Why the result is not passing. */
+  readonly resultCause?: CheckCause | undefined;
   /**
    * Whether the run could not judge the health yet, such as on the first reading of a rate. Such a result
    * does not make a failing check recover, but keeps the check from becoming stale.

@@ -47,7 +47,7 @@ export function grpcCheck(http2: Http2Client): CheckType<SpecOf<'grpc'>> {
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         return error.code === 'ETIMEDOUT'
-          ? rpcError('DeadlineExceeded', error.message)
+          ? { ...rpcError('DeadlineExceeded', error.message), resultCause: { kind: 'no-answer' } }
           : networkFailure(error, (message) =>
               rpcErrorText(
                 'Unavailable',

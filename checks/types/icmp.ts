@@ -95,7 +95,10 @@ async function runPing(
   const roundTrip = response.exec(ping.output)?.[1];
   if (roundTrip === undefined) {
     // The statistics would change the output with each run.
-    if (hasTried(ping)) return critical(`ICMP ${host}: no response\n${ping.output.split('\n--- ')[0]}`);
+    if (hasTried(ping))
+      return critical(`ICMP ${host}: no response\n${ping.output.split('\n--- ')[0]}`, {
+        resultCause: { kind: unknownName.test(ping.output) ? 'lookup-failed' : 'no-answer' },
+      });
     return cannotCheck(`ICMP ${host}: this host could not send a ping\n${ping.output}`);
   }
   const thresholds = { warning: warningMs, critical: criticalMs };

@@ -1,4 +1,5 @@
 import { NetworkError } from '../../proto/runtime/check-host.ts';
+import type { CheckCause } from '../../proto/schema/result-cause.ts';
 import { isCertificateError } from '../host/network/network-error.ts';
 import { type CheckResult, cannotCheck, critical } from './check-type.ts';
 
@@ -8,8 +9,28 @@ export function networkFailure(error: unknown, toOutput = (message: string) => m
   const output = toOutput(withAdvice(error));
   const { code, isLocal } = error;
   const hasAnswered = answerCodes.has(code) || code.startsWith('ERR_SSL_') || isCertificateError(code);
-  return { ...(isLocal ? cannotCheck(output) : critical(output, { hasAnswered })), details: { error: code } };
+  return {
+    ...(isLocal ? cannotCheck(output) : critical(output, { hasAnswered })),
+    resultCause: { kind: kindOf(code) },
+    details: { error: code },
+  };
 }
+
+function kindOf(code: string): CheckCause['kind'] {
+  if (silenceCodes.has(code)) return 'no-answer';
+  if (code === 'ENOTFOUND' || code === 'ENODATA') return 'name-not-found';
+  return code.startsWith('EAI_') ? 'lookup-failed' : 'connection-failed';
+}
+
+/** `PROXY` means that a proxy has opened no tunnel, so nothing has come from the server behind it. */
+const silenceCodes: ReadonlySet<string> = new Set([
+  'ETIMEDOUT',
+  'EHOSTUNREACH',
+  'EHOSTDOWN',
+  'ENETUNREACH',
+  'ENETDOWN',
+  'PROXY',
+]);
 
 /** The errors that the other side causes with a packet of its own. A failed lookup has none of these codes. */
 const answerCodes: ReadonlySet<string> = new Set([

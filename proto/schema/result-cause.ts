@@ -1,6 +1,5 @@
 /**
- * Why a result that the servers have decided is not passing. Decisions and titles use these fields, so the
- * output can be reworded freely.
+ * Why a result is not passing. Decisions and titles use these fields, so the output can be reworded freely.
  */
 import * as z from 'zod';
 import { boundedCheckId, boundedName } from './bounded.ts';
@@ -11,6 +10,25 @@ export const votes = z
   .max(10_000)
   .readonly();
 export type Votes = z.infer<typeof votes>;
+
+/** The cause of a result of a check that an agent has run. */
+export const checkCause = z.object({
+  kind: z
+    .enum([
+      // Nothing came back before the timeout, or there is no route.
+      'no-answer',
+      // A name server has answered that the name has no such record.
+      'name-not-found',
+      // The name could not be looked up, for example because the name servers have failed.
+      'lookup-failed',
+      // The connection was refused or broken off, or its protocol was violated.
+      'connection-failed',
+      'other',
+    ])
+    // The result of a newer agent must not be refused because of its cause.
+    .catch('other'),
+});
+export type CheckCause = z.infer<typeof checkCause>;
 
 export const resultCause = z.union([
   z.object({ kind: z.enum(['job-not-run', 'job-not-finished', 'too-few-instances', 'no-instance']) }),

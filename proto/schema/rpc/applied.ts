@@ -9,6 +9,7 @@ import { type appliedKinds, checkStatuses, definitionKinds, reportedLengthMax } 
 import type { DefinitionKind, FleetCheckDefinition } from '../definitions/applied.ts';
 import type { DefinitionProblem } from '../definitions/problem.ts';
 import { reportedTimes } from '../limits.ts';
+import { checkCause } from '../result-cause.ts';
 import type { Notice } from '../status-page.ts';
 import type { TestResult } from './agents.ts';
 import { rpcOfRoutes } from './forwarded.ts';
@@ -69,6 +70,8 @@ const targetResult = z.object({
   isPrediction: z.boolean().optional(),
   /** Output of the most recent failed run, or of the run that made the check passing. */
   output: z.string().max(reportedLengthMax),
+  /** The cause of the run of `output`. Missing with `discard_check_output`, and from an agent before 2.1. */
+  resultCause: checkCause.optional(),
 });
 export type TargetResult = z.infer<typeof targetResult>;
 
