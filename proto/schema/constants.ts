@@ -157,6 +157,8 @@ export type NoticeKind = (typeof noticeKinds)[number];
 export const customerNoticeLimits = { count: 50, titleLength: 200, textLength: 5_000 } as const;
 /** The keys of `status_page` that can belong to the web page. */
 export const editablePageKeys = ['title', 'description', 'link', 'logo', 'timezone', 'groups'] as const;
+/** For this long, `rollcall apply --prune` can be undone. */
+export const prunedKeptDays = 7;
 /** The words for one definition of each kind in a sentence. */
 export const definitionKindNames = {
   fleet_checks: 'fleet check',

@@ -28,6 +28,7 @@ import type { EnrollmentConfig, LeaderContext, LeaderTask, RetentionLimits } fro
 import { CursorLeases } from './cursor-leases.ts';
 import { expireMaintenance } from './expire-maintenance.ts';
 import { expireProblems } from './expire-problems.ts';
+import { expirePruned } from './expire-pruned.ts';
 import { expireRestarts } from './expire-restarts.ts';
 import { finalizeAfterWait, finalizeNow, migrateOldData, refuseOldLeader } from './finalize-upgrade.ts';
 import { storeFirstTimezone } from './first-timezone.ts';
@@ -112,6 +113,7 @@ const tasks: readonly LeaderTask[] = [
   expireProblems,
   expireMaintenance,
   expireRestarts,
+  expirePruned,
   forgetRemovedNodes,
   createInitialToken,
   writeInitialEnrollment,

@@ -12,6 +12,7 @@ import { formatProblem } from '../../config/problems.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { parseJson } from '../http-api.ts';
 import { differences } from '../output/differences.ts';
+import { prunedLines } from '../output/pruned.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { hasPassed, requestTests, testLines } from '../test-applied.ts';
 
@@ -36,7 +37,10 @@ export function command(io: Io): Command {
     .addOption(
       new Option('--test', 'only run the new and changed checks once on their hosts').conflicts('dryRun'),
     )
-    .option('--prune', 'remove what these files do not have, unless the web page owns it')
+    .option(
+      '--prune',
+      'remove what these files do not have, unless the web page owns it; can be undone for seven days',
+    )
     .option('--for-page', 'give targets, cron jobs, receivers and the status page to the web page')
     .option(
       '--by <name>',
@@ -94,6 +98,7 @@ export function command(io: Io): Command {
       const lines = [
         ...answer.Changes.flatMap(linesOf),
         ...reroutedLines(answer, options),
+        ...prunedLines(answer.Changes, options.dryRun === true),
         summary(answer, options),
       ];
       if (options.format === 'json') await printJson(io, answer);

@@ -32,7 +32,7 @@ export function command(io: Io): Command {
     )
     .addHelpText(
       'after',
-      '\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.\nTo remove a route, delete it from your files and run `rollcall apply --prune`.',
+      '\nThis cannot be undone: a cron job that is applied again gets a new URL. It also erases what `rollcall apply --prune` has removed.\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.\nTo remove a route, delete it from your files and run `rollcall apply --prune`.',
     )
     .action(async (word: keyof typeof kinds, names: string[], options: Options) => {
       const api = apiOf(options, io);
@@ -49,11 +49,13 @@ export function command(io: Io): Command {
         throw new Exit(exitFailed, stripControlChars(`nothing was removed: ${planned.Warnings.join('; ')}`));
       const answer = options.dryRun ? planned : await remove(false);
       if (options.format === 'json') return printJson(io, answer);
-      const verb = options.dryRun ? 'Would remove' : 'Removed';
-      for (const { Name } of planned.Changes)
-        await io.print(`${verb} ${definitionKindNames[query.kind]} ${stripControlChars(Name)}.\n`);
+      const [removed, erased] = options.dryRun ? ['Would remove', 'Would erase'] : ['Removed', 'Erased'];
+      for (const { Name, WasPruned } of planned.Changes)
+        await io.print(
+          `${WasPruned ? `${erased} the pruned` : removed} ${definitionKindNames[query.kind]} ${stripControlChars(Name)}.\n`,
+        );
       for (const warning of planned.Warnings) await io.printError(`warning: ${stripControlChars(warning)}\n`);
-      if (!options.dryRun && planned.Changes.some(({ FromPage }) => !FromPage))
+      if (!options.dryRun && planned.Changes.some(({ FromPage, WasPruned }) => !FromPage && !WasPruned))
         await io.print(
           'Also delete the definition from your files, or the next `rollcall apply` adds it again.\n',
         );

@@ -127,6 +127,17 @@ export interface AppliedChange {
   readonly wasFromPage?: boolean;
   /** Set if `apply --for-page` stores the definition for the web page. */
   readonly isForPage?: boolean;
+  /** Set if `--prune` removes the definition, and the servers keep what is needed to undo that. */
+  readonly isRestorable?: boolean;
+  /** What a pruned definition gets back. `silences` includes planned maintenance. */
+  readonly restored?: {
+    readonly url: boolean;
+    readonly hiddenValues: boolean;
+    readonly silences: number;
+    readonly maintenance: boolean;
+  };
+  /** Set if `rollcall remove` erases a definition that was already pruned. `before` is then empty. */
+  readonly wasPruned?: boolean;
   /**
    * The hosts that run a fleet check before or after the change, and those of them that run it only
    * afterwards (`gaining`) or only before (`losing`). Null for other kinds of definitions.
@@ -219,7 +230,7 @@ export const appliedRpc = {
     notices?: readonly Notice[];
   }>(),
   /**
-   * Removes definitions by name, and answers like `fleet.put`. A name that is not stored only causes a
+   * Removes definitions by name, also pruned ones, and answers like `fleet.put`. An unknown name only causes a
    * warning.
    */
   'fleet.remove': call(

@@ -67,7 +67,9 @@ export function* planEdit(
   if (seen !== null && name !== seen.name)
     throw refuseName('cannot be changed, because the history belongs to the name');
   if (takenName(state, { put: [{ kind, name, source }], remove: [] }) !== null) throw refuseName(inUse);
-  const plan = yield* planApply(state, [{ kind, source }], false, editor, false, through, timezone);
+  // The form adds a new definition even if a pruned one has its name.
+  const withoutPruned = { ...state, pruned: new Map() };
+  const plan = yield* planApply(withoutPruned, [{ kind, source }], false, editor, false, through, timezone);
   return { plan, name, warnings: [...parsed.warnings.map(textOf), ...restrictionWarnings(plan)] };
 }
 

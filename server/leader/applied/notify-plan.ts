@@ -50,6 +50,8 @@ interface PlanOptions {
   readonly isForPage?: boolean;
   /** That of the cluster. */
   readonly timezone?: string;
+  /** The block whose secrets `(hidden)` stands for. Default: the stored one. */
+  readonly known?: NotifySettings;
 }
 
 /**
@@ -59,7 +61,7 @@ interface PlanOptions {
 export function planNotify(
   state: Pick<State, 'appliedNotify' | 'pageReceivers' | 'level'>,
   source: string,
-  { prune, datacenter, isForPage = false, timezone = 'UTC' }: PlanOptions,
+  { prune, datacenter, isForPage = false, timezone = 'UTC', known }: PlanOptions,
 ): NotifyPlan {
   requireFitting(source);
   const stored: NotifySettings = JSON.parse(state.appliedNotify || '{}');
@@ -76,7 +78,7 @@ export function planNotify(
     throw invalid([], `"${useFiles}" would stop the heartbeat of the web page: first remove it there`);
   if (submitted === useFiles)
     return { block: null, changes: changesOf(stored, {}), unchanged: 0, warnings: [] };
-  const valid = validated(isRecord(submitted) ? withSecrets(submitted, stored) : submitted);
+  const valid = validated(isRecord(submitted) ? withSecrets(submitted, known ?? stored) : submitted);
   refuseAbbreviations({ notify: valid });
   const { value: routes, keptZone } = withZones(valid.routes ?? [], stored.routes ?? [], timezone);
   const given = valid.routes ? validated({ ...valid, routes }) : valid;

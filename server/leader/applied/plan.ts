@@ -23,13 +23,16 @@ import { commandLevels, notFinalizedText } from '../../../proto/version.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
 import { suggest } from '../../../proto/wording/suggest.ts';
 import { type Definitions, type PutDefinition, takenName } from '../../state/fsm/applied/commands.ts';
+import type { PrunedName } from '../../state/fsm/applied/pruned-table.ts';
 import { type AppliedRow, cronCheckId } from '../../state/fsm/applied/state.ts';
+import type { StoreCommand } from '../../state/fsm/applied/store-command.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import { sharedLimits } from '../../state/fsm/shared-limits.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { detectionTimeOf } from '../targets/detection-time.ts';
 import { type Editor, parseSubmitted, type Submitted } from './editor-rules.ts';
 import type { NotifyPlan } from './notify-plan.ts';
+import { findPruned, parseReturning, type Returned } from './pruned.ts';
 import { hiddenChange } from './target-secrets.ts';
 
 /** Maximum number of names that the event lists for each action (added, changed, removed). */
@@ -39,7 +42,7 @@ export const cronCheckName = 'Cron job';
 
 /** A definition from the request, together with the stored row that it replaces. */
 export type Given = {
-  [Kind in DefinitionKind]: Submitted<Kind> & { readonly kind: Kind };
+  [Kind in DefinitionKind]: Submitted<Kind> & Returned & { readonly kind: Kind };
 }[DefinitionKind];
 
 export interface Plan {
@@ -52,6 +55,8 @@ export interface Plan {
   /** The definitions in `given` that are new, differ from the stored ones, or get another owner. */
   readonly changed: readonly Given[];
   readonly removed: readonly AppliedRow[];
+  /** The pruned definitions that `rollcall remove` erases. */
+  readonly erased?: readonly PrunedName[] | undefined;
 }
 
 /**
@@ -76,15 +81,17 @@ export function* planApply(
   for (const { kind, source } of sources) {
     const at = `${kind}[${counts[kind]++}]`;
     const value = tryParseJson(source) ?? null;
-    const result = parseSubmitted(
-      state,
-      kind,
-      value,
-      editor,
-      isForPage && kind !== 'fleet_checks',
-      through,
-      timezone,
-      isReview,
+    const result = parseReturning(state, { kind, given: value, editor, isReview }, (known) =>
+      parseSubmitted(
+        known,
+        kind,
+        value,
+        editor,
+        isForPage && kind !== 'fleet_checks',
+        through,
+        timezone,
+        isReview,
+      ),
     );
     if (!result.ok) {
       const { path, message } = result.errors[0]!;
@@ -121,25 +128,28 @@ export function* planApply(
   return { after, given: all, changed, removed };
 }
 
-/** Plans the removal of the named definitions. Each name that is not stored gets a warning. */
+/** Plans the removal of the named definitions. Each name that is neither stored nor pruned gets a warning. */
 export function* planRemoval(
   state: Readonly<State>,
   kind: DefinitionKind,
   names: readonly string[],
+  editor: Editor = null,
 ): Work<{ plan: Plan; warnings: string[] }> {
   const after = state.appliedRevision;
   const removed: AppliedRow[] = [];
+  const erased: PrunedName[] = [];
   const warnings: string[] = [];
   for (const name of new Set(names)) {
     const row = state.applied[kind].get(name);
-    if (row === undefined)
+    if (row !== undefined) removed.push(row);
+    else if (findPruned(state, { kind, name }, editor)) erased.push({ kind, name });
+    else
       warnings.push(
         `there is no ${definitionKindNames[kind]} "${name}": ${removalAdvice(state, kind, name)}`,
       );
-    else removed.push(row);
     yield;
   }
-  return { plan: { after, given: [], changed: [], removed }, warnings };
+  return { plan: { after, given: [], changed: [], removed, erased }, warnings };
 }
 
 function removalAdvice({ applied }: Readonly<State>, kind: DefinitionKind, name: string): string {
@@ -199,20 +209,25 @@ export function storedAuthorOf({ changed }: Plan, { by }: Author) {
 }
 
 export function commandOf(
-  { after, changed, removed }: Plan,
+  { after, changed, removed, erased = [] }: Plan,
   author: Author,
   datacenter: string,
   { block, changes }: Pick<NotifyPlan, 'block' | 'changes'> = { block: null, changes: [] },
   ofStatusPage: NotifyPlan['changes'] = [],
-): Definitions {
+): Definitions & Pick<StoreCommand, 'returned' | 'erase'> {
+  const returned = changed.flatMap(({ kind, definition: { name }, returned }) =>
+    returned ? { kind, name } : [],
+  );
   const remove = removed.map(({ kind, name }) => ({ kind, name }));
   return {
     after,
     datacenter,
     put: changed.map(putOf),
     remove,
+    ...(returned.length > 0 && { returned }),
+    ...(erased.length > 0 && { erase: erased }),
     ...(changes.length > 0 && { notify: block === null ? '' : JSON.stringify(block) }),
-    event: eventOf({ changed, removed }, [...changes, ...ofStatusPage], author),
+    event: eventOf({ changed, removed, erased }, [...changes, ...ofStatusPage], author),
   };
 }
 
@@ -281,7 +296,7 @@ function valuesOf({ changed, removed }: Pick<Plan, 'changed' | 'removed'>, ofBlo
 
 /** Builds the `definitions.applied` event. */
 function eventOf(
-  { changed, removed }: Pick<Plan, 'changed' | 'removed'>,
+  { changed, removed, erased = [] }: Pick<Plan, 'changed' | 'removed' | 'erased'>,
   ofBlocks: NotifyPlan['changes'],
   { by, token, isEditor }: Author,
 ): Definitions['event'] {
@@ -302,6 +317,7 @@ function eventOf(
   const what = actions
     .filter(([, names]) => names.length > 0)
     .map(([action, names]) => `${action.toLowerCase()} ${joinNames(names.map(wordsOf))}`);
+  if (erased.length > 0) what.push(`erased the pruned ${joinNames(erased.map(wordsOf))}`);
   const lists = actions.map(([action, names]) => [
     action,
     { Count: names.length, Names: names.slice(0, namesMax).map(({ kind, name }) => `${kind}/${name}`) },

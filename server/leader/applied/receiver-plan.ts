@@ -16,6 +16,7 @@ import { joinNames } from '../../../proto/wording/join-names.ts';
 import type { Path } from '../../../proto/wording/key-path.ts';
 import { receiverHint } from '../../notify/deliver/sample.ts';
 import { conflictWith } from '../../state/fsm/applied/edit-commands.ts';
+import { type PrunedName, prunedKey } from '../../state/fsm/applied/pruned-table.ts';
 import type { AppliedRow } from '../../state/fsm/applied/state.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
@@ -35,6 +36,8 @@ export interface ReceiverPlan extends Omit<NotifyPlan, 'unchanged'> {
   readonly after: number;
   /** The definitions of the page that no longer name a removed receiver. */
   readonly given?: readonly Given[];
+  /** See `Plan.erased`. */
+  readonly erased?: readonly PrunedName[];
 }
 
 export const invalidAt = (path: Path, message: string) => invalidFields([{ path: [...path], message }]);
@@ -131,8 +134,8 @@ export function planReceiver(
 }
 
 /**
- * Plans the removal of receivers. Each name that is not stored gets a warning. Throws BAD_REQUEST if a route,
- * `on_quorum_loss` or the definition of a file names one of the receivers.
+ * Plans the removal of receivers. Each name that is neither stored nor pruned gets a warning. Throws
+ * BAD_REQUEST if a route, `on_quorum_loss` or the definition of a file names one of the receivers.
  */
 export function planReceiverRemoval(
   state: Readonly<State>,
@@ -155,8 +158,9 @@ export function planReceiverRemoval(
     hasFileRules && state.appliedNotify === ''
       ? 'the rules are in the files of the servers, so change them on each server, and run `rollcall reload` there'
       : receiverHint(name, receivers);
+  const isPruned = (name: string) => state.pruned.has(prunedKey({ kind: 'receivers', name }));
   const warnings = names
-    .filter((name) => !receivers.some((each) => each.name === name))
+    .filter((name) => !receivers.some((each) => each.name === name) && !isPruned(name))
     .map((name) => `there is no applied receiver "${name}": ${advice(name)}`);
   const block = { ...stored, receivers: receivers.filter(({ name }) => !names.includes(name)) };
   const changes = receiverChanges(state, block, names);
@@ -170,6 +174,7 @@ export function planReceiverRemoval(
     changes,
     warnings,
     given: rows.flatMap((row) => without(gone, row)),
+    erased: names.filter(isPruned).map((name) => ({ kind: 'receivers', name })),
   };
 }
 
@@ -221,8 +226,8 @@ export function receiverCommand(
   author: Author,
   { datacenter, isOnPage }: { datacenter: string; isOnPage: boolean },
 ) {
-  const { after, given = [] } = plan;
-  const ofDefinitions = { after, given, changed: given, removed: [] };
+  const { after, given = [], erased } = plan;
+  const ofDefinitions = { after, given, changed: given, removed: [], erased };
   const { event, ...command } = commandOf(ofDefinitions, author, datacenter, plan);
   const changes = plan.changes.map((each) => ({ ...each, isForPage: each.after !== null }));
   return {

@@ -11,6 +11,7 @@ import type { Path } from '../../../proto/wording/key-path.ts';
 import { storedPage } from '../../state/fsm/applied/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { invalidFields } from './edit-plan.ts';
+import { entryOf } from './editor-keys.ts';
 import type { Plan } from './plan.ts';
 import { pageChanges, sourceOfPage } from './status-page-plan.ts';
 
@@ -62,12 +63,13 @@ export function findExposure(
   const page = storedPage(state);
   const showsTitle = (name: string) =>
     state.catalog.node(name)?.title !== undefined && entriesOfNode(page, name).some((entry) => !entry.name);
-  for (const { kind, definition, before } of changed) {
+  for (const { kind, definition, before, returned } of changed) {
     if (kind === 'fleet_checks') continue;
     const { name, title } = definition;
-    if (before === undefined && entriesOfNode(page, name).length > 0)
+    if (before === undefined && !returned && entriesOfNode(page, name).length > 0)
       return { name, key: 'name', message: 'is listed on the status page, so only an operator can use it' };
-    if (!title && showsTitle(name))
+    const hadTitle = returned && entryOf(JSON.parse(returned.row.source), 'title')[1] !== undefined;
+    if (!title && (showsTitle(name) || (hadTitle && entriesOfNode(page, name).length > 0)))
       return { name, key: 'title', message: 'must not be empty, because the status page shows it' };
   }
   // The entries of the web page are removed together with their nodes.

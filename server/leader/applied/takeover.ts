@@ -39,9 +39,10 @@ export function replacementWarnings(changes: readonly AppliedChange[]): string[]
 }
 
 export function restrictionWarnings({ changed }: Plan): string[] {
-  const rows = changed.flatMap(({ before, marks }) =>
-    before?.kind === 'targets' && before.isRestricted !== marks.isRestricted ? [before] : [],
-  );
+  const rows = changed.flatMap(({ before, returned, marks }) => {
+    const row = before ?? returned?.row;
+    return row?.kind === 'targets' && row.isRestricted !== marks.isRestricted ? [row] : [];
+  });
   return [
     ...warn(
       rows.filter((row) => row.isRestricted),

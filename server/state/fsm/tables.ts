@@ -4,6 +4,7 @@
  */
 
 import { aclTable } from './acl/table.ts';
+import { prunedTable } from './applied/pruned-table.ts';
 import { appliedTable } from './applied/table.ts';
 import { responseTimesTable } from './availability/response-times.ts';
 import { availabilityTable } from './availability/table.ts';
@@ -71,6 +72,8 @@ export const tableList = [
   keysTable,
   problemsTable,
   appliedTable,
+  // This table comes after the applied definitions, because a restore erases the rows of those that are back.
+  prunedTable,
   // This table comes after the problems table, which decides whether a removed node is expected back.
   maintenanceLimitsTable,
   turnsTable,

@@ -45,6 +45,7 @@ export const leaderCommands = [
     'notify.linkKey',
     'cluster.timezone',
     'restart.expire',
+    'pruned.expire',
   ],
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'cron.deadlines'],

@@ -96,6 +96,23 @@ const change = z.object({
   After: z.unknown(),
   FromPage: z.boolean().optional().describe('Set if the definition belonged to the web page until now.'),
   ForPage: z.boolean().optional().describe('Set if the definition is stored for the web page.'),
+  Restorable: z
+    .boolean()
+    .optional()
+    .describe('Set if `prune` removes the definition, and that can be undone.'),
+  Restored: z
+    .object({
+      URL: z.boolean(),
+      HiddenValues: z.boolean(),
+      Silences: count.describe('Includes planned maintenance.'),
+      MaintenanceMode: z.boolean(),
+    })
+    .optional()
+    .describe('What a definition gets back that was pruned within the last seven days.'),
+  WasPruned: z
+    .boolean()
+    .optional()
+    .describe('Set if a removal erases a definition that was already pruned. `Before` is then empty.'),
   Hosts: hostList
     .extend({
       Gaining: hostList.describe('The hosts that get the check.'),

@@ -57,7 +57,7 @@ const applying = {
     'dry-run': 'Only report what would change.',
     strict: 'With `dry-run`: refuse a change that needs `prune`, in place of warning about it.',
     prune:
-      'Remove the stored definitions that the body does not have, except those of the web page. A body without `notify` keeps the applied `notify`.',
+      'Remove the stored definitions that the body does not have, except those of the web page. A body without `notify` keeps the applied `notify`. For seven days, the same definition gets back its URL, hidden values and silences.',
     by: 'Name of the author, which is recorded in the event `definitions.applied`.',
   },
   body: 'definitions',
@@ -92,7 +92,7 @@ export const applyRoutes = defineRoutes(schemas, {
   },
   'DELETE /v1/apply': {
     summary:
-      'Removes single definitions, as `rollcall remove` does. A name that is not stored is skipped, and is reported in `Warnings`.',
+      'Removes single definitions, as `rollcall remove` does. This cannot be undone, and also erases a pruned definition. An unknown name is skipped, and is reported in `Warnings`.',
     ...forEditors,
     query: {
       kind: '`fleet_checks`, `targets`, `cron_jobs` or `receivers`.',
@@ -266,6 +266,9 @@ function changeJson({
   hosts,
   wasFromPage,
   isForPage,
+  isRestorable,
+  restored,
+  wasPruned,
 }: AppliedChange): ApiApplyResult['Changes'][number] {
   return {
     Action: before === null ? 'add' : after === null ? 'remove' : 'change',
@@ -275,6 +278,16 @@ function changeJson({
     After: JSON.parse(after ?? 'null'),
     ...(wasFromPage && { FromPage: true }),
     ...(isForPage && { ForPage: true }),
+    ...(isRestorable && { Restorable: true }),
+    ...(restored && {
+      Restored: {
+        URL: restored.url,
+        HiddenValues: restored.hiddenValues,
+        Silences: restored.silences,
+        MaintenanceMode: restored.maintenance,
+      },
+    }),
+    ...(wasPruned && { WasPruned: true }),
     Hosts: hosts && {
       ...hostsJson(hosts),
       Gaining: hostsJson(hosts.gaining),

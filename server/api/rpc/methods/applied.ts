@@ -17,6 +17,7 @@ import { effectsOf } from '../../../leader/applied/effects.ts';
 import { findUnknownNames } from '../../../leader/applied/notify-effects.ts';
 import { exportedNotify } from '../../../leader/applied/notify-secrets.ts';
 import { commandOf, planApply, planRemoval, storedAuthorOf } from '../../../leader/applied/plan.ts';
+import { erasure, returnWarnings, withReturns } from '../../../leader/applied/pruned.ts';
 import { ownerChanges } from '../../../leader/applied/receiver-plan.ts';
 import { planStatusPage, stillPublishedWarnings } from '../../../leader/applied/status-page-plan.ts';
 import {
@@ -30,8 +31,10 @@ import { costOf } from '../../../leader/rate-limits.ts';
 import { agentNodes } from '../../../state/fsm/applied/definitions.ts';
 import { isPaused } from '../../../state/fsm/applied/edit-commands.ts';
 import { cronCheckId, workTopics } from '../../../state/fsm/applied/state.ts';
+import { pruneField } from '../../../state/fsm/applied/store-command.ts';
 import { withheldText } from '../../../state/fsm/applied/withheld.ts';
 import { metaOf } from '../../../state/fsm/catalog/host-fields.ts';
+import { ruleOf } from '../../../state/fsm/former-rules.ts';
 import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import { sortedEntries } from '../../../state/fsm/table.ts';
 import { requireOwnNode } from '../caller.ts';
@@ -106,13 +109,22 @@ export const appliedMethods = defineMethods(appliedRpc, {
       );
       const notify = await prepareNotify(params, plan, request);
       const author = authorOf(request, by);
+      const pruning = prune ? ruleOf(fsm.state, pruneField)(editor) : {};
+      const shown = [...(await changesFor(editor, changes, request)), ...notify.changes, ...page.changes];
+      const wallMs = context.clock.wallMs();
       const answer = {
-        changes: [...(await changesFor(editor, changes, request)), ...notify.changes, ...page.changes],
+        changes: withReturns(fsm.state, shown, {
+          changed: plan.changed,
+          notify: params.notify,
+          keepsPruned: 'prune' in pruning,
+          wallMs,
+        }),
         warnings: [
           ...takeoverWarnings(fsm.state, plan),
           ...replacementWarnings([...changes, ...notify.changes, ...page.changes]),
           ...page.warnings,
           ...restrictionWarnings(plan),
+          ...returnWarnings(fsm.state, plan.changed, wallMs),
           ...(prune && editor !== null ? unprunedWarnings(fsm.state, plan) : []),
           ...warnings,
           ...uncomparedWarnings(plan.given.flatMap((each) => (each.isUncompared ? each.definition : []))),
@@ -136,6 +148,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
         ...ownerChanges(answer.changes),
         ...(hasPageKeys && { statusKeys: page.statusKeys }),
         ...command,
+        ...pruning,
         author: storedAuthorOf(plan, author),
         ...(page.changes.length > 0 && { statusPage: page.source }),
       });
@@ -194,8 +207,8 @@ export const appliedMethods = defineMethods(appliedRpc, {
     handle: async ({ kind, names, dryRun, by }, request) => {
       const { context, consensus } = request;
       const { fsm, raftNode } = consensus;
-      const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names));
       const editor = editorOf(request);
+      const { plan, warnings } = await runSliced(context.clock, planRemoval(fsm.state, kind, names, editor));
       requireRemovable(plan.removed, editor);
       requireUnexposed(fsm.state, plan, editor);
       warnings.push(
@@ -204,7 +217,10 @@ export const appliedMethods = defineMethods(appliedRpc, {
         ...(await lossesOf(plan, request)),
       );
       const effects = await runSliced(context.clock, effectsOf(fsm.state, plan));
-      const changes = await changesFor(editor, effects.changes, request);
+      const changes = [
+        ...(await changesFor(editor, effects.changes, request)),
+        ...(plan.erased ?? []).map(erasure),
+      ];
       if (dryRun || changes.length === 0) return { changes, warnings, offset: 0 };
       const command = commandOf(plan, authorOf(request, by), context.datacenter);
       const { event } = await raftNode.propose({ kind: 'definitions.store', ...command });

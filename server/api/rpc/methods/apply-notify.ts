@@ -22,6 +22,7 @@ import {
 import { type NotifyPlan, partsOf, planNotify } from '../../../leader/applied/notify-plan.ts';
 import { withoutGuesses } from '../../../leader/applied/notify-secrets.ts';
 import type { Plan } from '../../../leader/applied/plan.ts';
+import { notifyWithPruned } from '../../../leader/applied/pruned.ts';
 import { appliedBlock } from '../../../leader/applied/receiver-plan.ts';
 import { uncomparedWarnings } from '../../../leader/applied/takeover.ts';
 import { findLosses, noRules, type Rules } from '../../../leader/applied/who-is-told.ts';
@@ -70,13 +71,13 @@ export async function prepareNotify(
     warnings.push(...(await runSliced(clock, checkReceivers(before))));
     return { block: null, changes: [], unchanged: 0, warnings, rerouted: { count: 0, problems: [] } };
   }
-  const review = isReview(params, request)
-    ? withoutGuesses(tryParseJson(params.notify), appliedBlock(state))
-    : null;
+  const known = notifyWithPruned(state);
+  const review = isReview(params, request) ? withoutGuesses(tryParseJson(params.notify), known) : null;
   const plan = planNotify(state, review?.source ?? params.notify, {
     prune,
     datacenter,
     isForPage,
+    known,
     timezone: timezoneAfter(params, request),
   });
   // If the applied receivers all stay as they are, it is not this change that makes them unusable.

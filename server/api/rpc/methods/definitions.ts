@@ -13,6 +13,7 @@ import { editCommand, invalidFields, planEdit, requireUnchanged } from '../../..
 import { whyProtected } from '../../../leader/applied/editor-rules.ts';
 import { effectsOf } from '../../../leader/applied/effects.ts';
 import type { Author, Plan } from '../../../leader/applied/plan.ts';
+import { returnWarnings } from '../../../leader/applied/pruned.ts';
 import { findExposure } from '../../../leader/applied/status-page-edit.ts';
 import { findLosses, lossTexts, noRules, receiversRefusal } from '../../../leader/applied/who-is-told.ts';
 import { userNameOf } from '../../../state/fsm/acl/user-name.ts';
@@ -86,7 +87,8 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const questions = await runSliced(context.clock, findQuestions(state, plan.given[0]!));
       const losses = [...questions, ...(await lossesOf(plan, request))];
       const effects = await runSliced(context.clock, effectsOf(state, plan));
-      const warnings = [...edit.warnings, ...effects.warnings];
+      const ofPruned = returnWarnings(state, plan.changed, context.clock.wallMs());
+      const warnings = [...edit.warnings, ...ofPruned, ...effects.warnings];
       const revision = seen?.revision ?? 0;
       if (dryRun)
         return {

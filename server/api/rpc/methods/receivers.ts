@@ -16,6 +16,7 @@ import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { zoneError } from '../../../../proto/time/zone-names.ts';
 import { parseHeartbeat, planHeartbeat } from '../../../leader/applied/heartbeat-plan.ts';
 import { hideSecrets } from '../../../leader/applied/notify-secrets.ts';
+import { erasure } from '../../../leader/applied/pruned.ts';
 import {
   appliedBlock,
   appliedReceiver,
@@ -98,8 +99,9 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const { changes } = plan;
       if (changes.length > 0) await requireClearRules(plan, request);
       const losses = changes.length === 0 ? [] : await lossesOf(plan, request);
-      const offset = dryRun || changes.length === 0 ? 0 : await propose(plan, by, false, request);
-      return { changes, warnings: [...plan.warnings, ...losses], offset };
+      const all = [...changes, ...(plan.erased ?? []).map(erasure)];
+      const offset = dryRun || all.length === 0 ? 0 : await propose(plan, by, false, request);
+      return { changes: all, warnings: [...plan.warnings, ...losses], offset };
     },
   },
   'heartbeat.put': {

@@ -11,7 +11,6 @@ import type { Change } from '../change.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
 import { count, defineTable } from '../table.ts';
 import {
-  applyDefinitions,
   applyMaintenance,
   applySiteClosed,
   applyTargetAgents,
@@ -20,7 +19,6 @@ import {
   maintenanceBody,
   siteClosedBody,
   statusKeys,
-  storeBody,
   targetAgentsBody,
   targetResultsBody,
   targetStartsBody,
@@ -47,6 +45,7 @@ import {
   setCronRun,
   workTopics,
 } from './state.ts';
+import { applyStore, storeCommandBody } from './store-command.ts';
 
 export const appliedTable = defineTable({
   name: 'applied',
@@ -124,7 +123,7 @@ export const appliedTable = defineTable({
     return false;
   },
   commands: {
-    'definitions.store': { schema: storeBody, apply: applyDefinitions },
+    'definitions.store': { schema: storeCommandBody, apply: applyStore },
     'fleet.edit': { schema: editBody, apply: applyEdit },
     'fleet.pause': { schema: pauseBody, apply: applyPause },
     'fleet.maintenance': { schema: maintenanceBody, apply: applyMaintenance },

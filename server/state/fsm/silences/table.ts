@@ -17,7 +17,7 @@ import {
 import { durationText } from '../../../../proto/time/duration.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { silenceMatchText } from '../../../../proto/wording/silence-match.ts';
-import type { Change } from '../change.ts';
+import type { Change, ClockStep } from '../change.ts';
 import { ruleOf } from '../former-rules.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
@@ -63,16 +63,10 @@ export const silencesTable = defineTable({
   restore({ state }: TableChange, saved) {
     state.silences = new Map([...saved.silences, ...state.silences]);
   },
-  /**
-   * Moves the start of each silence that has begun, so that it keeps its remaining time. A later start stays
-   * a time of day.
-   */
-  onClockStep(state, { stepOf, hasPassed }) {
-    const moved = (row: Silence): Silence =>
-      row.isElapsed || (row.recurring === null && hasPassed(row.startWallMs))
-        ? { ...row, isElapsed: true, startWallMs: row.startWallMs + stepOf(row.startWallMs) }
-        : row;
-    state.silences = new Map(Array.from(state.silences, ([id, row]) => [id, moved(row)]));
+  onClockStep(state, step) {
+    state.silences = new Map(
+      Array.from(state.silences, ([id, row]) => [id, silenceAfterClockStep(row, step)]),
+    );
   },
   onEvent: (change: TableChange, event) =>
     change.state.silences.size > 0 && endOrphans(change, ruleOf(change.state, orphansOf)(change, event)),
@@ -87,6 +81,16 @@ export const silencesTable = defineTable({
     'silence.remove': { schema: silenceRemoveBody, apply: applySilenceRemove },
   },
 });
+
+/**
+ * Moves the start of a silence that has begun, so that it keeps its remaining time. A later start stays a time
+ * of day.
+ */
+export function silenceAfterClockStep(row: Silence, { stepOf, hasPassed }: ClockStep): Silence {
+  return row.isElapsed || (row.recurring === null && hasPassed(row.startWallMs))
+    ? { ...row, isElapsed: true, startWallMs: row.startWallMs + stepOf(row.startWallMs) }
+    : row;
+}
 
 /** Gives each silence the stop that `activeUntil` must leave out, or removes that stop from the silences. */
 export function setBootStop(state: SilencesState, bootStop: BootStop | null): void {
@@ -127,6 +131,15 @@ export function endOrphans(change: Change<SilencesState>, isOrphan: IsOrphan | n
     change.markChanged('silences');
   }
   return rows.length > 0;
+}
+
+/** Stores a silence again that `endOrphans` has ended, unless its id is in use or the table is full. */
+export function putSilenceBack(change: Change<SilencesState>, { bootStop: _, ...row }: Silence): void {
+  if (change.state.silences.has(row.id) || 'error' in applySilencePut(change, { silence: row }, row)) return;
+  change.markChanged('silences');
+  if (!row.isMaintenance) return;
+  const evidence = { Action: 'added', By: '', AccessorID: '', Start: isoTime(row.startWallMs) };
+  emitPlanChange(change, row, 'brought back the planned maintenance', evidence);
 }
 
 /** Past maintenance stays, because nothing is left to cancel. */

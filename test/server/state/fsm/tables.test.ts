@@ -149,7 +149,10 @@ function filled(): FsmHarness {
       { name: 'blog', meta: { site: 'porto' }, checks: [{ id: 'port', tcp: 'blog:80', interval: '5s' }] },
     ],
   });
-  harness.define({ cron_jobs: [{ name: 'backup', every: '24h' }] });
+  harness.define({
+    cron_jobs: [{ name: 'backup', every: '24h' }],
+    fleet_checks: [{ id: 'old', tcp: 'db:80', interval: '5s' }],
+  });
   harness.commit({
     kind: 'definitions.store',
     statusKeys: ['title'],
@@ -159,7 +162,8 @@ function filled(): FsmHarness {
     after: harness.fsm.state.appliedRevision,
     datacenter: 'dc1',
     put: [],
-    remove: [],
+    remove: [{ kind: 'fleet_checks', name: 'old' }],
+    prune: {},
     notify: JSON.stringify({ receivers: [{ name: 'ops', type: 'slack', url: 'https://example.com' }] }),
     statusPage: JSON.stringify({ title: 'Status' }),
     event: { Output: '', Evidence: null },

@@ -1,0 +1,50 @@
+/** The lines in which `rollcall apply` says what a pruned definition gets back, and how to prevent that. */
+
+import { definitionKindNames, prunedKeptDays } from '../../../proto/schema/constants.ts';
+import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
+
+type Change = ApiApplyResult['Changes'][number];
+
+/** The kinds as `rollcall remove` names them. */
+const removeWords: Partial<Record<Change['Kind'], string>> = {
+  cron_jobs: 'cron-job',
+  targets: 'target',
+  fleet_checks: 'check',
+  receivers: 'receiver',
+};
+
+export function prunedLines(changes: readonly Change[], isDryRun: boolean): string[] {
+  const lines = changes.flatMap((change) => restoredLine(change, isDryRun));
+  const withUrl = changes.filter(({ Restored }) => Restored?.URL);
+  if (withUrl.length > 0)
+    lines.push(
+      `To replace a URL that has leaked, run \`${removeCommand(withUrl)}\` and apply the job again.`,
+    );
+  const kept = changes.filter(({ Restorable }) => Restorable);
+  if (kept.length > 0)
+    lines.push(
+      `What is pruned ${isDryRun ? 'would get' : 'gets'} back its URL, hidden values and silences if you apply it again within ${prunedKeptDays} days. To erase it for good, run \`${removeCommand(kept)}\`.`,
+    );
+  return lines;
+}
+
+function restoredLine({ Kind, Name, Restored }: Change, isDryRun: boolean): string[] {
+  if (Restored === undefined) return [];
+  const { URL, HiddenValues, Silences, MaintenanceMode } = Restored;
+  const parts = [
+    URL && 'its URL',
+    HiddenValues && 'its hidden values',
+    Silences === 1 && '1 silence or maintenance window',
+    Silences > 1 && `${Silences} silences or maintenance windows`,
+    MaintenanceMode && 'its maintenance mode',
+  ].filter((part) => part !== false);
+  const what = Kind === 'notify' ? Name : `${definitionKindNames[Kind]} ${Name}`;
+  const list = new Intl.ListFormat('en-GB').format(parts);
+  return [`The pruned ${what} ${isDryRun ? 'would get' : 'got'} back ${list}.`];
+}
+
+function removeCommand(changes: readonly Change[]): string {
+  const words = new Set(changes.map(({ Kind }) => removeWords[Kind] ?? 'KIND'));
+  const word = words.size === 1 ? [...words][0] : 'KIND';
+  return `rollcall remove ${word} ${changes.length === 1 && word !== 'KIND' ? changes[0]!.Name : 'NAME'}`;
+}
