@@ -8,6 +8,7 @@ import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { hiddenValue, plainValueAt } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
+import { markChanged } from './target-secrets.ts';
 
 /**
  * The keys whose values are shown. All others are hidden, so that the secret of a future receiver type is
@@ -42,8 +43,10 @@ function mapSecrets(
  * as changed.
  */
 export function hideSecrets(destination: unknown, before?: unknown): unknown {
-  return mapSecrets(destination, (secret, path) =>
-    isDeepStrictEqual(plainValueAt(before, path) ?? secret, secret) ? hiddenValue : '(hidden, changed)',
+  return markChanged(
+    mapSecrets(destination, () => hiddenValue),
+    before,
+    destination,
   );
 }
 

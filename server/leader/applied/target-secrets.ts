@@ -4,6 +4,7 @@
  * mistake has to be prevented: it is kept while it goes to the same server or program.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { matchEntries } from '../../../proto/encoding/match-entries.ts';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { checksOfTargetMax } from '../../../proto/schema/definitions/applied.ts';
 import { type DefinitionProblem, problem } from '../../../proto/schema/definitions/problem.ts';
@@ -66,10 +67,27 @@ export function markChanged(shown: unknown, before: unknown, after: unknown): un
   if (typeof shown === 'string') return shown.replaceAll(hidden, '(hidden, changed)');
   const inner = (item: unknown, key: string | number) =>
     markChanged(item, Object(before)[key], Object(after)[key]);
-  if (Array.isArray(shown)) return shown.map(inner);
+  if (Array.isArray(shown))
+    return Array.isArray(before) && Array.isArray(after)
+      ? markChangedEntries(shown, before, after)
+      : shown.map(inner);
   return isRecord(shown)
     ? Object.fromEntries(entriesOf(shown).map(([key, item]) => [key, inner(item, key)]))
     : shown;
+}
+
+/** Hidden texts all look alike, so one that is new or has moved needs the mark too. */
+function markChangedEntries(
+  shown: readonly unknown[],
+  before: readonly unknown[],
+  after: readonly unknown[],
+): unknown[] {
+  const matches = new Map(matchEntries(before, after).map((match) => [match.after, match]));
+  return shown.map((item, at) => {
+    const { before: from, isMoved } = matches.get(at) ?? {};
+    const isNewHere = typeof item === 'string' && (from === undefined || isMoved);
+    return markChanged(item, isNewHere ? null : before[from ?? -1], after[at]);
+  });
 }
 
 /**
