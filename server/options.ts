@@ -9,6 +9,7 @@ import type { Authority } from './authority.ts';
 import type { GossipView } from './gossip-view.ts';
 import type { ServerFolder, ServerTransport, TransportHost } from './host.ts';
 import type { LeaderTasksLimits } from './leader/leader-tasks.ts';
+import type { OutsidePorts } from './leader/targets/outside-hosts.ts';
 import type { AppliedNotifyPorts } from './notify/applied/destinations.ts';
 import type { NotifyPorts } from './notify/notification.ts';
 import type { ConsensusLimits } from './raft/consensus/consensus.ts';
@@ -76,6 +77,8 @@ export interface ServerPorts {
   readonly authority?: Authority | undefined;
   /** Implements the RPC method `node.testPorts`. By default, that method fails. */
   readonly testPorts?: PortTester;
+  /** Lets the leader test its uplink. By default, it resolves no name and reaches nothing. */
+  readonly outside?: OutsidePorts;
   /** Runs the function at the end of this turn of the event loop, like `setImmediate`. */
   defer(run: () => void): void;
   /** Called when the server cannot continue: the agent should log the error and stop. */

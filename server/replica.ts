@@ -189,6 +189,7 @@ export class Replica {
         random,
         logger,
         notify: this.#server.notifyRules,
+        outside: this.#ports.outside,
         commandLevel: this.#server.commandLevel,
         timezone: config.timezone,
         halt: (error) => this.halt(error),

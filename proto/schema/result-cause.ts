@@ -30,9 +30,14 @@ export const checkCause = z.object({
 });
 export type CheckCause = z.infer<typeof checkCause>;
 
+/** Our own connection may be why a target is silent. With `lost`, that is so likely that the time is unknown. */
+const uplinkDoubt = z.enum(['doubted', 'lost']);
+export type UplinkDoubt = z.infer<typeof uplinkDoubt>;
+
 export const resultCause = z.union([
   z.object({ kind: z.enum(['job-not-run', 'job-not-finished', 'too-few-instances', 'no-instance']) }),
   z.object({ kind: z.literal('job-failed'), exitCode: z.number().optional() }),
+  z.object({ kind: z.literal('uplink'), doubt: uplinkDoubt }),
   /** The checks of a target about which its agents disagree. */
   z.object({ kind: z.literal('tie'), ties: z.array(z.object({ check: boundedCheckId, votes })).max(10_000) }),
 ]);

@@ -98,7 +98,14 @@ export function titleOf(
       return isCritical ? { ...whole, ...jobFailure(names.resultCause) } : whole;
     case 'target': {
       const part = names.isMainCheck ? '' : names.checkName;
-      return { ...withCause, ...(part !== '' && { part, subject: `${owner} (${part})` }) };
+      // Nobody knows whether it is down, and the time does not count as such.
+      const isCutOff =
+        isCritical && names.resultCause?.kind === 'uplink' && names.resultCause.doubt === 'lost';
+      return {
+        ...withCause,
+        ...(isCutOff && { phrase: 'is unreachable' }),
+        ...(part !== '' && { part, subject: `${owner} (${part})` }),
+      };
     }
     default: {
       const named = partOf(names);

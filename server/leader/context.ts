@@ -12,6 +12,7 @@ import type { NotifyPorts } from '../notify/notification.ts';
 import type { RaftStatus } from '../raft/core/ready.ts';
 import type { CommandBody } from '../state/fsm/command.ts';
 import type { State } from '../state/fsm/state.ts';
+import type { OutsidePorts } from './targets/outside-hosts.ts';
 
 export interface RetentionLimits {
   /** Maximum number of events that are kept. Default 1,000,000. */
@@ -36,6 +37,8 @@ export interface LeaderContext {
   readonly gossip: GossipView;
   readonly events: EventLog;
   readonly notify: NotifyPorts;
+  /** See `ServerPorts.outside`. */
+  readonly outside?: OutsidePorts | undefined;
   /** Highest command level (version of the set of Raft commands) that this server supports. */
   readonly commandLevel: number;
   /** See `ServerConfig.timezone`. */

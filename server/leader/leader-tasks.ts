@@ -84,6 +84,7 @@ export interface LeaderTasksOptions
     | 'logger'
     | 'gossip'
     | 'notify'
+    | 'outside'
     | 'commandLevel'
     | 'halt'
     | 'timezone'
@@ -398,7 +399,7 @@ export class LeaderTasks {
       const { isAfterBoot } = wallClock;
       if (isAfterBoot) await this.#logElection(term, lostWallMs, signal);
       if (signal.aborted) return;
-      this.monitor = startLeaderMonitor(this.#leader, notify, cursors, signal, this.targets.uplink);
+      this.monitor = startLeaderMonitor(this.#leader, notify, cursors, signal);
       notify.start(signal, this.monitor.delivery);
       for (const task of tasks) void task(this.#leader, signal);
       void monitorCronJobs(this.#leader, signal, (row) => this.#remote?.heardAgoMs(row) ?? 0);

@@ -3,6 +3,7 @@
  * folder decides what to send, and the files in `deliver/receivers/` send it.
  */
 
+import type { Endpoint } from '../../proto/runtime/host.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
 import type { ResultCause } from '../../proto/schema/result-cause.ts';
@@ -177,11 +178,6 @@ export const alertsMax = 20;
 
 export type { DeliveryResult };
 
-export interface Peer {
-  readonly host: string;
-  answers(signal: AbortSignal): Promise<boolean>;
-}
-
 export interface Receiver {
   readonly name: string;
   /**
@@ -190,7 +186,7 @@ export interface Receiver {
    */
   readonly refreshMs?: number;
   /** Returns the server to which the receiver sends, or undefined for a program. */
-  peer?(): Peer | undefined;
+  peer?(): Endpoint | undefined;
   /** How long the `resolved` notification keeps being sent again every `refreshMs`, in milliseconds. */
   readonly refreshResolvedMs?: number;
   /**
@@ -240,5 +236,5 @@ export interface NotifyPorts {
   /** Sends a GET request. Rejects when the answer is not 2xx. */
   ping(url: string): Promise<void>;
   /** See `NotifyRules.peers`. Default: none. */
-  peers?(): Promise<readonly Peer[]>;
+  peers?(): Promise<readonly Endpoint[]>;
 }

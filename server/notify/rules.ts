@@ -1,5 +1,6 @@
 /** Chooses the notification rules in use: those from `rollcall apply`, or else those in this server's files. */
 import { tryParseJson } from '../../proto/parse/try-parse-json.ts';
+import type { Endpoint } from '../../proto/runtime/host.ts';
 import { Notifier } from '../../proto/runtime/tasks/notifier.ts';
 import { alignedMs } from '../../proto/runtime/tasks/tasks.ts';
 import { destinationName, destinationsOf, findAppliedError } from '../../proto/schema/notify/applied.ts';
@@ -14,7 +15,7 @@ import type { State } from '../state/fsm/state.ts';
 import { Destinations, type DestinationsPorts } from './applied/destinations.ts';
 import { allRules } from './applied/findings.ts';
 import { type RulesCopy, SavedCopy, type SavedCopyPorts } from './applied/saved-copy.ts';
-import type { NotifyPorts, Peer, Receiver } from './notification.ts';
+import type { NotifyPorts, Receiver } from './notification.ts';
 import { stillLimited } from './records/limited-receivers.ts';
 
 interface RulesPorts extends DestinationsPorts, SavedCopyPorts {
@@ -206,7 +207,7 @@ export class NotifyRules implements NotifyPorts {
   }
 
   /** Returns the servers of the receivers and of the heartbeat that this server can use. */
-  async peers(): Promise<Peer[]> {
+  async peers(): Promise<Endpoint[]> {
     const { receivers = [], heartbeat } = this.config() ?? {};
     const ofHeartbeat = heartbeat
       ? [{ name: 'heartbeat', type: 'webhook', url: heartbeat.url } as const]

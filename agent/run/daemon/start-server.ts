@@ -10,6 +10,7 @@ import type { PortTester } from '../../../proto/schema/rpc/liveness.ts';
 import { EnrollmentExchanges } from '../../../server/api/enrollment/exchanges.ts';
 import { RpcTransport } from '../../../server/api/rpc/transport.ts';
 import { checkCertificate } from '../../../server/authority.ts';
+import type { OutsidePorts } from '../../../server/leader/targets/outside-hosts.ts';
 import type { NotifyPorts } from '../../../server/notify/notification.ts';
 import { outdatedKey } from '../../../server/raft/consensus/history-rules.ts';
 import { Server } from '../../../server/server.ts';
@@ -22,6 +23,7 @@ import { testPorts } from '../doctor/test-ports.ts';
 import { admitDestination, receiverRefusal } from './admit-receiver.ts';
 import { loadAuthority } from './authority.ts';
 import { DeferredGossipView } from './gossip-adapter.ts';
+import { realOutsidePorts } from './outside-ports.ts';
 import type { AddressRefusal } from './receiver-host.ts';
 
 const tickMs = 100;
@@ -41,11 +43,13 @@ async function loadHost(context: ServerContext, refusalOf?: AddressRefusal, secr
 export interface ServerHostPorts extends Pick<NotifyPorts, 'makeReceiver' | 'ping'> {
   readonly loadAuthority: typeof loadAuthority;
   readonly testPorts: PortTester;
+  readonly outside: OutsidePorts;
 }
 
 function realPorts(context: ServerContext, refusalOf?: AddressRefusal): ServerHostPorts {
   return {
     loadAuthority,
+    outside: realOutsidePorts(),
     testPorts: (target) => testPorts(target, context.config, context.keyring().keys),
     async makeReceiver(config, secrets?: readonly string[]) {
       const { makeReceiver } = await import('../../../server/notify/deliver/receivers/index.ts');
@@ -66,7 +70,7 @@ export async function startServer(
   context: ServerContext,
   replaced: Partial<ServerHostPorts> = {},
 ): Promise<ListeningServer> {
-  const { makeReceiver, ping, loadAuthority, testPorts } = { ...realPorts(context), ...replaced };
+  const { makeReceiver, ping, loadAuthority, testPorts, outside } = { ...realPorts(context), ...replaced };
   const { config, folder, disk, clock, random, logger, identity } = context;
   const addressRefusal: AddressRefusal = (address, port) =>
     receiverRefusal(config.appliedChecks, rightsFor(address, port, context.apiPorts));
@@ -187,6 +191,7 @@ export async function startServer(
     },
     request: async (request) => (await loadHost(context)).request(request),
     testPorts,
+    outside,
     defer: (run) => context.defer(run),
     // A server that was restored may have an old gossip key, and may know no server that it could ask for the
     // new key.

@@ -16,7 +16,6 @@ import { findOpenWarning, type WarningDraft } from '../../state/fsm/cluster/serv
 import { unroutedSubject } from '../../state/fsm/problems/servers.ts';
 import type { LeaderContext } from '../context.ts';
 import { failureTolerance } from '../server-health.ts';
-import type { Uplink } from '../targets/uplink.ts';
 import { findDifferences } from './config-differences.ts';
 import type { ProbeResult, ProgressProbes } from './progress-probes.ts';
 
@@ -25,7 +24,6 @@ export interface MonitorContext {
   readonly probes: ProgressProbes;
   readonly delivery: Delivery;
   readonly notifyTask: NotifyTask;
-  readonly uplink?: Uplink | undefined;
 }
 
 /** How long a voter must be down before a warning is raised. An ordinary restart takes less time. */
@@ -54,7 +52,6 @@ export function findWarnings(context: MonitorContext): WarningDraft[] {
     notifyWarning(context),
     unroutedWarning(context),
     remoteWarning(context),
-    uplinkWarning(context),
     ...(leader.state().appliedNotify === '' ? configWarnings(context) : appliedWarnings(context)),
   ].filter((warning) => warning !== null);
 }
@@ -91,7 +88,7 @@ function diskWarning(leader: LeaderContext, id: ServerId, { space }: ProbeResult
 }
 
 function deliveryWarning(
-  { leader, delivery, notifyTask, uplink }: MonitorContext,
+  { leader, delivery, notifyTask }: MonitorContext,
   name: string,
   all: readonly ReceiverConfig[],
 ): WarningDraft | null {
@@ -108,7 +105,7 @@ function deliveryWarning(
     return isUnsent || (isOpen && notifyTask.mayHaveWaiting(name)) ? { ...draft, output: '' } : null;
   }
   const { sinceMs, failedSenders, lastFailure } = health;
-  if (sinceMs === null || (!isOpen && uplink?.explainsDeliveries)) return null;
+  if (sinceMs === null) return null;
   const haveAllTried = delivery.senders().every((id) => failedSenders.has(id));
   if (!isOpen && leader.clock.nowMs() - sinceMs < undeliveredMs[haveAllTried ? 'min' : 'max']) return null;
   const isRejected = lastFailure?.kind === 'rejected';
@@ -156,13 +153,6 @@ function remoteWarning({ leader }: MonitorContext): WarningDraft | null {
   const { isOpen: _, ...draft } = draftOf(leader, 'remote', '', leader.id);
   const output =
     'The servers have lost all remote agents at once, so the fault is probably at their own end. Check the reverse proxy, the DNS name in `remote.advertise_url`, and the link to the internet. Until a remote agent answers, no remote host or site is monitored.';
-  return { ...draft, output };
-}
-
-function uplinkWarning({ leader, uplink }: MonitorContext): WarningDraft | null {
-  const { isOpen, ...draft } = draftOf(leader, 'uplink', '', leader.id);
-  if (!uplink?.isLost) return isOpen && uplink?.isUnsure ? { ...draft, output: '' } : null;
-  const output = `The server ${draft.node} has no connection to the outside: neither targets nor receivers answer. Those targets count as unknown until the connection is back.`;
   return { ...draft, output };
 }
 

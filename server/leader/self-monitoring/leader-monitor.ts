@@ -58,7 +58,6 @@ export function startLeaderMonitor(
   notifyTask: NotifyTask,
   cursors: CursorLeases,
   signal: AbortSignal,
-  uplink?: MonitorContext['uplink'],
 ): LeaderMonitor {
   const startMs = leader.clock.nowMs();
   const probes = new ProgressProbes(leader);
@@ -66,7 +65,7 @@ export function startLeaderMonitor(
     notifyTask.withDecider(({ deliveries }) => deliveries.noteRecovery(name)),
   );
   const sender = new WarningSender(leader, delivery, notifyTask, signal);
-  const context = { leader, probes, delivery, notifyTask, uplink };
+  const context = { leader, probes, delivery, notifyTask };
   const inherited = new Set(openWarnings(leader.state()).map(({ output }) => output));
   void probes.run(signal);
   let heartbeatError = '';

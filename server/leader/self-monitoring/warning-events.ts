@@ -33,8 +33,7 @@ export function warningUpdates(
     const suppressed = planned === null ? '' : suppressedText(problem, planned);
     const alert = subscriberUpdateOf(`alert ${problem.id}`, problem, problem.severity);
     // This warning stands for all remote hosts, and receivers get it whatever their routes are.
-    if (warning.kind === 'remote' || warning.kind === 'uplink')
-      alert.subject!.Evidence.Affects = [everything];
+    if (warning.kind === 'remote') alert.subject!.Evidence.Affects = [everything];
     return [
       subscriberUpdateOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
       ...(isTooShort(warning, wallMs) ? [] : [{ ...alert, Title: titleOf(warning, false) }]),

@@ -60,8 +60,8 @@ type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'onChange' 
  * agents' results. One instance serves one term of the leader.
  */
 export class TargetMonitor {
-  readonly uplink: Uplink;
   readonly #leader: Leader;
+  readonly #uplink: Uplink;
   readonly #reports = new Reports();
   readonly #statuses: TargetStatuses;
   readonly #changes: Notifier;
@@ -82,8 +82,8 @@ export class TargetMonitor {
   constructor(leader: Leader, signal: AbortSignal) {
     this.#leader = leader;
     this.#running = new RunningClock(leader.clock, 2 * roundMs);
-    this.uplink = new Uplink(leader);
-    this.#statuses = new TargetStatuses(leader, this.#reports, this.uplink);
+    this.#uplink = new Uplink(leader, signal, () => this.#wake());
+    this.#statuses = new TargetStatuses(leader, this.#reports, this.#uplink);
     this.#changes = new Notifier(leader.clock);
     void this.#run(signal);
   }
@@ -95,11 +95,14 @@ export class TargetMonitor {
   receive(report: ParamsOf<'targets.report'>): boolean {
     const isAccepted = this.#reports.receive(report);
     if (isAccepted) this.#noteRefusals(report);
-    if (report.results.length > 0) {
-      this.#hasNews = true;
-      this.#changes.notify();
-    }
+    this.#uplink.noteRuns(report);
+    if (report.results.length > 0) this.#wake();
     return isAccepted;
+  }
+
+  #wake(): void {
+    this.#hasNews = true;
+    this.#changes.notify();
   }
 
   #noteRefusals({ node, results }: ParamsOf<'targets.report'>): void {
@@ -159,7 +162,7 @@ export class TargetMonitor {
     const updates: TargetUpdate[] = [];
     const { applied } = state();
     const rows = [...applied.targets.values(), ...applied.cron_jobs.values()];
-    if (applied.targets.size > 0 || this.uplink.isDoubted) this.uplink.beginRound();
+    if (applied.targets.size > 0) this.#uplink.beginRound();
     await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
       const some = updates.slice(at, at + updatesMax);

@@ -10,21 +10,23 @@ import type { ApiTarget } from '../../../proto/schema/api/applied.ts';
 import { builtInChecks, isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
-import { reachedHostOf, type Target } from '../../../proto/schema/definitions/applied.ts';
+import type { Target } from '../../../proto/schema/definitions/applied.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { isReachable } from '../../../proto/schema/member-report.ts';
-import type { Votes } from '../../../proto/schema/result-cause.ts';
+import type { UplinkDoubt, Votes } from '../../../proto/schema/result-cause.ts';
 import type { AgentView } from '../../../proto/schema/rpc/applied.ts';
+import { uplinkLines } from '../../../proto/wording/uplink-doubt.ts';
 import type { TargetUpdate } from '../../state/fsm/applied/commands.ts';
 import { agentNodes, unreadableText } from '../../state/fsm/applied/definitions.ts';
 import type { AppliedRow } from '../../state/fsm/applied/state.ts';
 import { withheldText } from '../../state/fsm/applied/withheld.ts';
 import { causeFields } from '../../state/fsm/cause-fields.ts';
+import { ruleOf } from '../../state/fsm/former-rules.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
+import { storedDoubtOf } from '../../state/fsm/uplink-doubt.ts';
 import { resultCauseOf, votesOf } from '../../state/upgrade/result-causes.ts';
 import type { LeaderContext } from '../context.ts';
 import { AwaitedAgents, restartMs } from './awaited.ts';
-import { detectionTimeOf } from './detection-time.ts';
 import { isUsable, type Majority, majorityOf, outputOf, summaryOf, Voters, withVotes } from './majority.ts';
 import { isOutOfReach, type Reports, reportTimeoutMs } from './reports.ts';
 import type { Uplink } from './uplink.ts';
@@ -41,6 +43,8 @@ const cronIntervalMs = 60_000;
  */
 const uncheckedMsMin = 15_000;
 const uncheckedMsMax = 60_000;
+/** While our own connection is in doubt, no agent can take over. So only a short loss of the route is waited out. */
+const uncheckedMsInDoubt = 5_000;
 /**
  * Minimum time between two updates of the failure reason in the output of a target's check. Updates need a
  * limit because the reason can differ in every run, for example by a request id. With many such checks, the
@@ -49,8 +53,6 @@ const uncheckedMsMax = 60_000;
  */
 const reasonMsMin = 10_000;
 const reasonMsEach = 50;
-
-const noConnectionText = 'Unknown, because the server has no connection to the outside.';
 
 type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'gossip'>;
 type Result = Pick<TargetUpdate, 'output' | 'votes' | 'resultCause'>;
@@ -120,8 +122,7 @@ export class TargetStatuses {
     const since = new Map<string, number>();
     const lastedMs = (key: string) => nowMs - since.set(key, before.get(key) ?? nowMs).get(key)!;
     const inputs = `${this.#leader.state().index} ${this.#reports.resultChanges}`;
-    if (inputs !== this.#passing.inputs || this.#uplink.isDoubted)
-      this.#passing = { inputs, rows: new Set() };
+    if (inputs !== this.#passing.inputs) this.#passing = { inputs, rows: new Set() };
     yield* forEachSliced(rows, (row) => {
       if (row.kind === 'targets' && !this.#passing.rows.has(row)) {
         const { length } = updates;
@@ -206,17 +207,18 @@ export class TargetStatuses {
       else isOutdated ||= isWarnedOf(id);
       // The title of the warning says which agent sees what.
       if (isLongTie && !isWaiting) isOutdated ||= !isSameVotes(warnedVotes(id) ?? [], this.#views(row, id));
-      const verdict = definition && isChecked ? this.#byUplink(row, definition, current, status) : 'down';
-      if (verdict !== 'down') {
-        if (verdict === 'unknown' && current !== 'pending')
-          update({ check: id, status: 'pending', output: noConnectionText, votes: [] }, this.#views(row, id));
+      const { doubt, isTesting } = this.#isSilent(row, check, status)
+        ? this.#uplink.doubtAbout(row, check)
+        : {};
+      if (isTesting) {
+        // The first message must already say whether our own connection may be the cause.
       } else if (status !== current) {
         const views = this.#views(row, id);
-        update({ check: id, status, ...resultOf(status, views) }, views);
+        update({ check: id, status, ...resultOf(status, views, doubt) }, views);
       } else {
-        let result = isChecked && !isWaiting ? this.#newerResult(row, check) : undefined;
+        let result = isChecked && !isWaiting ? this.#newerResult(row, check, doubt) : undefined;
         if (result === undefined || result.output === check.output)
-          result = this.#withCurrentReason(row, check, nowMs);
+          result = this.#withCurrentReason(row, check, doubt, nowMs);
         if (result !== undefined || this.#hasOtherAnswer(row, check, nowMs))
           update({ check: id, status, ...(result ?? { output: check.output, ...causeFields(check) }) }, null);
       }
@@ -226,7 +228,8 @@ export class TargetStatuses {
       const waitMs = this.#remoteWaitMs(row);
       const isTimeUp =
         (waitMs > 0 ? unreportedMs - waitMs : lastedMs(`unchecked ${name}/${id}`)) >= uncheckedMs;
-      if (!isTimeUp && !this.#isCutOff(row)) continue;
+      const isInDoubt = doubt !== undefined && this.#uplink.doubtedMs >= uncheckedMsInDoubt;
+      if (!isTimeUp && !isInDoubt && !this.#isCutOff(row)) continue;
       const views = this.#views(row, id);
       const state = this.#leader.state();
       const leftOut =
@@ -234,7 +237,7 @@ export class TargetStatuses {
       const hosts = views.length === 0 && target?.select.node.join(', ');
       const reason = leftOut || (hosts ? `It may be checked only from ${hosts} (from.select.node).` : '');
       const output = target === null ? unreadableText(row) : `${uncheckedText(views)}\n${reason}`.trim();
-      update({ check: id, status: 'stale', output, votes: votesIn(views) }, views);
+      update({ check: id, status: 'stale', ...withDoubt({ output, votes: votesIn(views) }, doubt) }, views);
     }
     if (ties.length > 0 && (isOutdated || !ties.every(isWarnedOf))) {
       const output = ties.map((id) => tieText(id, this.#views(row, id))).join('\n');
@@ -245,16 +248,16 @@ export class TargetStatuses {
       update({ check: disagreement.id, status: '', output: '' }, null);
   }
 
-  /** Says whether the `status` that the agents have found counts ("down" if it does), given the leader's connection. */
-  #byUplink(row: AppliedRow, definition: CheckDefinition, current: string, status: string) {
-    const isNewFailure = status === 'critical' && current !== 'critical';
-    if (!(isNewFailure || this.#uplink.isDoubted)) return 'down';
-    const host = reachedHostOf(definition.spec);
-    if (host === undefined) return 'down';
-    const { failureMs, recoveryMs } = detectionTimeOf(definition);
-    const hasAnswer = status === 'passing' || this.#answers(row, definition.id).includes(true);
-    if (hasAnswer) this.#uplink.noteAnswer(host, failureMs);
-    return isNewFailure && !hasAnswer ? this.#uplink.verdictOn(host, recoveryMs) : 'down';
+  /**
+   * Whether the agents get no answer. A host without a route or a name server cannot even try, and reports
+   * that it refuses the check.
+   */
+  #isSilent(row: AppliedRow, check: CheckRow, status: string): boolean {
+    const results = this.#results(row, check.id);
+    if (status !== 'critical')
+      return results.length > 0 && results.every((each) => each?.status === 'refused');
+    const answers = this.#answers(row, check.id);
+    return answers.length === 0 ? !check.hasAnswered : !answers.includes(true);
   }
 
   #passesEverywhere(row: AppliedRow): boolean {
@@ -309,7 +312,7 @@ export class TargetStatuses {
    * replaced only if it has become wrong: the check's definition has changed, or the output of a failing
    * check lists statuses that the agents no longer report.
    */
-  #newerResult(row: AppliedRow, check: CheckRow): Result | undefined {
+  #newerResult(row: AppliedRow, check: CheckRow, doubt: UplinkDoubt | undefined): Result | undefined {
     const { id, status, modifyIndex } = check;
     const isOfOldDefinition = modifyIndex <= row.revision;
     if (status === 'passing' && !isOfOldDefinition) return undefined;
@@ -317,28 +320,36 @@ export class TargetStatuses {
     const isSame = isSameVotes(votesOf(check), views);
     if (status === 'pending' || status === 'stale')
       return isSame ? undefined : { output: tieText(id, views), votes: votesIn(views) };
-    return isSame && !isOfOldDefinition ? undefined : resultOf(status, views);
+    return isSame && !isOfOldDefinition ? undefined : resultOf(status, views, doubt);
   }
 
   /**
    * Returns the result for a failing check of a target, updated to the reason that its agents report now. For
    * example, a refused connection may have turned into a timeout. Returns undefined if an agent still reports
-   * the stored reason, or if the reason was updated too recently.
+   * the stored reason, or if the reason was updated too recently. A new `doubt` does not wait, because it
+   * decides how the time counts.
    */
-  #withCurrentReason(row: AppliedRow, check: CheckRow, nowMs: number): Result | undefined {
+  #withCurrentReason(
+    row: AppliedRow,
+    check: CheckRow,
+    doubt: UplinkDoubt | undefined,
+    nowMs: number,
+  ): Result | undefined {
     const { id, status, output } = check;
     if (status === 'passing' || status === 'pending') return undefined;
     const key = targetCheckId(row.name, id);
-    if (this.#reasonWrittenMs.has(key)) return undefined;
+    const isSameDoubt = doubt === ruleOf(this.#leader.state(), storedDoubtOf)(check);
+    if (isSameDoubt && this.#reasonWrittenMs.has(key)) return undefined;
     const views = this.#views(row, id);
     let current: Result | undefined;
     if (status === 'stale') {
       if (views.length > 0 && views.every((view) => ['refused', 'failed', 'left'].includes(view.status)))
-        current = { output: uncheckedText(views), votes: votesIn(views) };
+        current = withDoubt({ output: uncheckedText(views), votes: votesIn(views) }, doubt);
     } else {
       const agreeing = views.filter((view) => view.status === status);
-      const isStored = (view: AgentView) => withVotes(view.output, status, votesOf(check)) === output;
-      if (agreeing.length > 0 && !agreeing.some(isStored)) current = resultOf(status, views);
+      const isStored = (view: AgentView) =>
+        withVotes(withDoubt(view, doubt).output, status, votesOf(check)) === output;
+      if (agreeing.length > 0 && !agreeing.some(isStored)) current = resultOf(status, views, doubt);
     }
     if (current === undefined || current.output === output) return undefined;
     this.#reasonWrittenMs.set(key, nowMs);
@@ -484,8 +495,21 @@ function tieText(check: string, views: readonly AgentView[]): string {
   return `The agents disagree about the check ${check}, so it keeps its status: ${summaryOf(views)}.\n${output}`.trim();
 }
 
-function resultOf(status: string, views: readonly AgentView[]): Result {
-  return { output: outputOf(status, views), ...(status !== 'passing' && { votes: votesIn(views) }) };
+function resultOf(status: string, views: readonly AgentView[], doubt: UplinkDoubt | undefined): Result {
+  const output = outputOf(
+    status,
+    views.map((view) => withDoubt(view, doubt)),
+  );
+  return { output, ...(status !== 'passing' && { votes: votesIn(views) }), ...causeOfDoubt(doubt) };
+}
+
+function withDoubt<Part extends Pick<Result, 'output'>>(part: Part, doubt: UplinkDoubt | undefined): Part {
+  if (doubt === undefined) return part;
+  return { ...part, output: `${part.output.trimEnd()}\n${uplinkLines[doubt]}`, ...causeOfDoubt(doubt) };
+}
+
+function causeOfDoubt(doubt: UplinkDoubt | undefined): Pick<Result, 'resultCause'> {
+  return doubt === undefined ? {} : { resultCause: { kind: 'uplink', doubt } };
 }
 
 function votesIn(views: readonly AgentView[]): Votes {

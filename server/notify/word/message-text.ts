@@ -4,6 +4,7 @@ import { beginningOf, endOf, withoutEnd } from '../../../proto/text/shorten.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { inertTitle } from '../../../proto/wording/node-title.ts';
 import { type Title, titleOf, titleText } from '../../../proto/wording/problem-title.ts';
+import { uplinkRemark } from '../../../proto/wording/uplink-doubt.ts';
 import { cronCheckId } from '../../state/fsm/applied/state.ts';
 import { resultCauseOf } from '../../state/upgrade/result-causes.ts';
 import { namedAlertsMax } from '../alert-list.ts';
@@ -30,7 +31,7 @@ export function summaryOf(content: Headline): string {
   if (kind === 'quorum_back') return `${sender} reaches a working quorum again`;
   if (kind === 'restored') return 'rollcall was restored to an earlier state';
   if (kind === 'test') return `Test message from rollcall on ${alerts[0]?.node}`;
-  const remark = remarkOf(content);
+  const remark = [remarkOf(content), uplinkRemark(alerts, alerts.every(hasEnded))].filter(Boolean).join('; ');
   // A website with a warning was up, so "has recovered after 20 d" would tell of an outage that it never had.
   const wasUp = ({ nodeKind, status }: ShownAlert) =>
     content.severity === 'warning' && nodeKind === 'target' && status === 'passing';

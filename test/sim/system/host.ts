@@ -17,6 +17,7 @@ import { MemoryDisk } from '../../../proto/runtime/disk/memory-disk.ts';
 import type { Clock, Disk, Endpoint } from '../../../proto/runtime/host.ts';
 import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { parseCheckDefinition } from '../../../proto/schema/definitions.ts';
+import { noOutside } from '../../../server/leader/targets/outside-hosts.ts';
 import { NodeHistory } from '../checkers/node-history.ts';
 import { SimDisk } from '../machine/disk.ts';
 import type { SimHost } from '../machine/host.ts';
@@ -352,6 +353,7 @@ export class SystemHost {
                 ...this.#ports.receivers.of(this, process),
                 // The real test opens real sockets.
                 testPorts: async () => ({ gossipTcp: true, gossipUdp: true, rpc: true }),
+                outside: noOutside,
                 ...this.serverPorts(process),
               })
           : null,

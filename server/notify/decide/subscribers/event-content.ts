@@ -10,6 +10,7 @@ import { durationText } from '../../../../proto/time/duration.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { causeLine } from '../../../../proto/wording/check-output.ts';
 import { problemSentence } from '../../../../proto/wording/problem-sentence.ts';
+import { uplinkRemark } from '../../../../proto/wording/uplink-doubt.ts';
 import type { SubscriberUpdate } from '../../../state/fsm/notify/subscriber-updates.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
 import { spansLoss } from '../lost-history.ts';
@@ -97,7 +98,8 @@ function outputOf(
   const names = problem.kind === 'server' && problem.node === '' ? { ...problem, node: 'servers' } : problem;
   const sentence = problemSentence({ ...names, checkName: problem.checkName || problem.check }, status);
   const after = downMs > 0 ? ` after ${durationText(downMs)}` : '';
-  return `${sentence}${after}. ${withoutMiddle(detail, detailLengthMax)}`.trimEnd();
+  const remark = uplinkRemark([problem], problem.ended !== null);
+  return `${sentence}${after}${remark && ` (${remark})`}. ${withoutMiddle(detail, detailLengthMax)}`.trimEnd();
 }
 
 /** The fields that say what a problem is about. */

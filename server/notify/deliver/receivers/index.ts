@@ -42,7 +42,7 @@ export function makeReceiver(config: ReceiverConfig, host: ReceiverHost): Receiv
   return {
     ...receiver,
     name: config.name,
-    peer: () => peerOf(config, context),
+    peer: () => peerOf(config),
     async send(notification, signal) {
       try {
         return redacted(await receiver.send(notification, signal), context);

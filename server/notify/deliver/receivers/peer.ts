@@ -1,28 +1,12 @@
-/** Tests whether the server of a receiver can be reached, without sending anything to it. */
+/** Finds the server of a receiver, to which the leader connects when it tests its uplink. */
 import { parseAddress } from '../../../../proto/parse/address.ts';
 import type { Endpoint } from '../../../../proto/runtime/host.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
-import type { Peer } from '../../notification.ts';
 import { submissionPort } from './email.ts';
-import type { ReceiverHost } from './host.ts';
 import { defaultUrl as pagerdutyUrl } from './pagerduty.ts';
 import { defaultUrl as telegramUrl } from './telegram.ts';
 
-export function peerOf(config: ReceiverConfig, { connect }: ReceiverHost): Peer | undefined {
-  const endpoint = endpointOf(config);
-  if (endpoint === undefined) return undefined;
-  return {
-    host: endpoint.host,
-    answers: (signal) =>
-      connect(endpoint, signal).then(
-        (socket) => Boolean(socket.destroy()),
-        // A refusal is an answer too.
-        (error) => error?.code === 'ECONNREFUSED',
-      ),
-  };
-}
-
-function endpointOf(config: ReceiverConfig): Endpoint | undefined {
+export function peerOf(config: ReceiverConfig): Endpoint | undefined {
   if (config.type === 'email') return parseAddress(config.server, submissionPort);
   const url = URL.parse(urlOf(config));
   if (url === null || !/^https?:$/.test(url.protocol)) return undefined;

@@ -370,7 +370,7 @@ export function applyTargetResults(
     if (builtIn === undefined)
       putCheck(
         change,
-        { ...catalog.check(target, check)!, status, output, hasAnswered, isPrediction, votes },
+        { ...catalog.check(target, check)!, status, output, hasAnswered, isPrediction, votes, resultCause },
         meta,
         'newest',
       );

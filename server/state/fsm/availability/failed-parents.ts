@@ -10,6 +10,8 @@
  *
  * A target that has worked 15 minutes after its parent failed has a fault of its own, and is down too
  * (`../causes/same-failure.ts`).
+ *
+ * The time is also unknown if the leader has found the uplink lost, which needs no `depends_on`.
  */
 
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
@@ -26,6 +28,7 @@ import { ruleOf } from '../former-rules.ts';
 import type { SubscriberUpdatesState } from '../notify/subscriber-updates.ts';
 import { noChanges } from '../problems/change-feed.ts';
 import { maintenanceReason } from '../silences/maintenance.ts';
+import { storedDoubtOf } from '../uplink-doubt.ts';
 import type { Health } from './health.ts';
 import type { AvailabilityState, FailingDependent } from './state.ts';
 
@@ -59,9 +62,23 @@ export function healthGivenParents(
   const [sinceRecordedMs = 0, recorded] = state.countedNodes.get(node)?.parts[0]?.changes.at(-1) ?? [];
   const downMs = recorded === 'down' ? nowRecordedMs - sinceRecordedMs : 0;
   const isRecovering = before?.recoveryMs != null && downMs <= before.recoveryMs;
-  const failures = (health === 'down' ? catalog.checksOf(node) : [])
-    .filter((row) => row.status === 'critical' && !isReservedCheckId(row.id) && affectsDiscovery(row))
-    .map(({ id }) => ({ node, check: id }));
+  const critical = (health === 'down' ? catalog.checksOf(node) : []).filter(
+    (row) => row.status === 'critical' && !isReservedCheckId(row.id) && affectsDiscovery(row),
+  );
+  const cutOff = critical.filter((row) => storedDoubtOf(row) === 'lost');
+  const failures = critical.flatMap((row) =>
+    cutOff.includes(row) || (cutOff.length > 0 && row.isPrediction) ? [] : { node, check: row.id },
+  );
+  if (cutOff.length > 0 && failures.length === 0) {
+    // The verdict may come after the failure. Down time from before that failure had another cause.
+    const silentMs =
+      state.events.wallMs - Math.min(...cutOff.map(({ lastChange }) => Date.parse(lastChange)));
+    return {
+      health: 'unknown',
+      correctsDownTime: recorded === 'down' && downMs <= silentMs + 1_000,
+      dependent: null,
+    };
+  }
   if (failures.length === 0)
     return { health, correctsDownTime: recorded === 'down' && isRecovering, dependent: null };
   const hasHost = (failure: Failure) => ruleOf(state, membersOf)({ state }, failure).length > 0;

@@ -20,6 +20,7 @@ export const serverWarning = z.object({
     'subscriber',
     'members',
     'remote',
+    // No leader raises this any more, but stored warnings have it.
     'uplink',
     'maintenance',
     ...limitNames,

@@ -253,7 +253,7 @@ export function refreshChecks(change: ProblemChange, node: string): void {
       ...row,
       subject: problemSubjectOf(catalog, node, check.id),
       output: storedOutput(check.output),
-      ...(check.resultCause && { resultCause: check.resultCause }),
+      ...((check.resultCause || row.resultCause) && { resultCause: check.resultCause }),
       fleetCheck: fleetCheckOf(check),
       start:
         row.start && !row.start.isLateReport ? { ...row.start, periodMs: startPeriodOf(check) } : row.start,

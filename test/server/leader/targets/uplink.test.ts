@@ -1,135 +1,326 @@
-/** Targets without an answer, and targets that only pass a threshold, from the agent's runs to the catalog. */
+/** Targets without an answer, and targets that only pass a threshold, from the agent's runs to the messages. */
 import { setMaxListeners } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { TargetChecks } from '../../../../agent/local/applied/target-checks.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
+import type { Endpoint } from '../../../../proto/runtime/host.ts';
+import { sleep } from '../../../../proto/runtime/tasks/notifier.ts';
 import { TargetMonitor } from '../../../../server/leader/targets/monitor.ts';
-import { healthOfParts } from '../../../../server/state/fsm/availability/health.ts';
-import { define } from '../../../checks/fakes.ts';
+import type { OutsidePorts } from '../../../../server/leader/targets/outside-hosts.ts';
+import { parsedOrNull } from '../../../../server/state/fsm/parsed-rows.ts';
+import { level9 } from '../../../../server/state/upgrade/level-9.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
-import { Teams } from '../../notify/teams.ts';
+import { target as site, Teams } from '../../notify/teams.ts';
 
-const [shop, blog, printer, chat] = [
-  'shop.example.com',
-  'blog.example.org',
-  '192.168.1.9',
-  'chat.example.net',
-];
+/** The address of `NAME.example.com`. `shop`, `wiki` and `talk` are one machine. */
+const addresses: Readonly<Record<string, string>> = {
+  shop: '192.0.2.1',
+  wiki: '192.0.2.1',
+  talk: '192.0.2.1',
+  blog: '198.51.100.1',
+  docs: '203.0.113.1',
+  chat: '198.18.0.1',
+  internet: '198.19.0.1',
+  router: '192.168.1.1',
+  relay: '127.0.0.1',
+};
+const outside = ['shop', 'blog', 'docs', 'chat', 'internet'];
+const addressOf = (host: string) => addresses[host.replace('.example.com', '')]!;
+const sites = (...names: string[]) => names.map((name) => site(name));
+const pinged = (name: string) => site(name, {}, { tcp: undefined, icmp: `${name}.example.com` });
+const hint = 'our own connection may be the cause';
 
-/** One agent checks these hosts every 10 s. A host in `silent` answers neither checks nor the leader. */
-async function checked(hosts: string[], peers = [chat], silent = new Set<string>()) {
-  const targets = hosts.map((host, at) => ({
-    name: `t${at}`,
-    checks: [{ id: 'port', tcp: `${host}:443`, interval: '10s' }],
-  }));
-  const [run, clock, term] = [new Teams(targets), new VirtualClock(), new AbortController()];
-  setMaxListeners(0, term.signal);
-  onTestFinished(() => term.abort());
+/** One server checks these targets, by default every 10 s. `receivers` are the servers of its receivers. */
+async function checked(targets: ReturnType<typeof site>[], receivers = ['relay']) {
+  const [run, clock, end] = [new Teams(targets), new VirtualClock(), new AbortController()];
+  setMaxListeners(0, end.signal);
+  onTestFinished(() => end.abort());
   const { state } = run.fsm.fsm;
+  const world = { silent: new Set<string>(), resolves: true, hasRoute: true, connections: [] as string[] };
+  const ports: OutsidePorts = {
+    lookup: async (host) => (world.resolves ? [addressOf(host)] : []),
+    async answers({ host }, signal) {
+      world.connections.push(host);
+      if (!world.silent.has(host)) return true;
+      await sleep(clock, 60_000, signal);
+      return false;
+    },
+    subnets: () => [],
+  };
   const notify = {
     config: () => null,
-    peers: async () => peers.map((host) => ({ host, answers: async () => !silent.has(host) })),
+    peers: async () => receivers.map((name) => ({ host: `${name}.example.com`, port: 443 })),
   };
-  const propose = async (body: never) => run.write(body);
-  const leader = { clock, notify, propose, state: () => state, onChange: run.fsm.onChange };
-  const monitor = new TargetMonitor({ ...leader, gossip: { member: () => undefined } } as never, term.signal);
+  run.fleet.addHost('a');
+  run.fleet.addService('a', 'ssh');
+  const leader = {
+    id: state.catalog.node('a')!.id,
+    clock,
+    notify,
+    outside: ports,
+    gossip: { member: () => undefined },
+    propose: async (body: never) => run.write(body),
+    state: () => state,
+    onChange: run.fsm.onChange,
+  };
+  let term = new AbortController();
+  let monitor: TargetMonitor;
+  const elect = () => {
+    term.abort();
+    term = new AbortController();
+    monitor = new TargetMonitor(leader as never, AbortSignal.any([term.signal, end.signal]));
+  };
+  elect();
   const call = async (_: string, report: ParamsOf<'targets.report'>) => ({
     wantsAll: !monitor.receive(report),
     index: 1,
   });
-  const answer = { status: 'passing', output: '', hasAnswered: true, isPrediction: false };
-  const runCheck = async ({ target }: { target: { host: string } }) =>
-    silent.has(target.host) ? { status: 'critical', output: 'i/o timeout' } : { ...answer };
+  const answer = {
+    status: 'passing',
+    output: '',
+    hasAnswered: true,
+    isPrediction: false,
+    metrics: [{ value: 1 }],
+  };
+  const runCheck = async (
+    spec: { target?: Endpoint; host: string },
+    { timeoutMs }: { timeoutMs: number },
+  ) => {
+    const isSilent = world.silent.has(addressOf(spec.target?.host ?? spec.host));
+    if (!world.hasRoute) return { status: 'critical', output: 'network is unreachable', cannotCheck: true };
+    if (!isSilent && (world.resolves || spec.target?.host.startsWith('router'))) return { ...answer };
+    await sleep(clock, timeoutMs, end.signal);
+    return { status: 'critical', output: 'TCP connect host:443: i/o timeout' };
+  };
   const checkTypes = { classOf: () => 'network', load: async () => ({ run: runCheck }) } as never;
-  run.fleet.addHost('a');
-  run.fleet.addService('a', 'ssh');
-  const ports = { node: 'a', nodeId: 'a', runId: 'r', clock, checkTypes, onRun() {}, onIndex() {} };
-  const agent = new TargetChecks({ ...ports, rpc: () => ({ call }) as never });
-  const revision = state.appliedRevision;
-  const work = targets.map(({ name, checks }) => ({
-    target: name,
-    revision,
-    definition: define(checks[0]!),
-  }));
+  const own = { node: 'a', nodeId: 'a', runId: 'r', clock, checkTypes, onRun() {}, onIndex() {} };
+  const agent = new TargetChecks({ ...own, rpc: () => ({ call }) as never });
+  const work = [...state.applied.targets.values()].flatMap((row) =>
+    parsedOrNull('targets', row)!.checks.map(({ definition }) => ({
+      target: row.name,
+      revision: row.revision,
+      definition,
+    })),
+  );
   agent.set(work, { bytesMax: 4_096, discard: false });
-  void agent.report(term.signal);
-  /** Returns the health of each target afterwards. */
+  void agent.report(end.signal);
   const seconds = async (count: number) => {
     for (let second = 0; second < count; second++) {
       await clock.settleFor(1_000);
       run.seconds(1);
     }
-    return targets.map(({ name }) => healthOfParts(state.catalog, state.catalog.node(name)!)[0]!.health);
   };
-  const silence = (...now: string[]) => {
-    silent.clear();
-    for (const host of now) silent.add(host);
+  /** Only these machines are silent for the next `count` seconds. */
+  const silence = (count: number, ...names: string[]) => {
+    world.silent = new Set(names.map(addressOf));
+    world.resolves = true;
+    return seconds(count);
   };
+  const cut = (count: number, ...alsoSilent: string[]) => {
+    world.silent = new Set([...outside, ...alsoSilent].map(addressOf));
+    world.resolves = false;
+    return seconds(count);
+  };
+  /** The recorded uptime of each target from its first result on, such as `up unknown up`. */
+  const histories = () =>
+    targets.map(({ name }) => {
+      const healths = state.countedNodes.get(name)!.parts[0]!.changes.map(([, health]) => health);
+      return healths
+        .slice(healths.indexOf('up'))
+        .filter((health, at, all) => health !== all[at - 1])
+        .join(' ');
+    });
   await seconds(65);
-  return { run, answer, uplink: monitor.uplink, seconds, silence };
+  return { run, world, answer, seconds, silence, cut, elect, histories };
 }
 
-test('while the server has no connection, websites are unknown, and nobody hears that they are down', async () => {
-  const { run, uplink, seconds, silence } = await checked([shop, blog, printer], [chat, '10.0.0.25']);
-  silence(shop, blog, chat);
-  expect(await seconds(100)).toEqual(['unknown', 'unknown', 'up']);
-  expect(uplink.isLost).toBe(true);
-  silence();
-  expect(await seconds(100)).toEqual(['up', 'up', 'up']);
-  expect([uplink.isLost, run.firstLines()]).toEqual([false, []]);
-});
-
-test('a website that stays silent after the connection is back is told then', async () => {
-  const { run, seconds, silence } = await checked([shop, blog]);
-  silence(shop, blog, chat);
-  await seconds(100);
-  silence(shop);
-  expect(await seconds(100)).toEqual(['down', 'up']);
-  expect(run.firstLines()).toEqual([expect.stringContaining('t0')]);
+test('each chat and subscriber hears of its own targets, and the time without an uplink is unknown', async () => {
+  const { run, cut, silence, histories } = await checked([
+    site('shop', { receivers: ['shop'] }),
+    site('blog'),
+    site('docs', {}, { interval: '1h' }),
+    site('router'),
+  ]);
+  await cut(45);
+  const title = (name: string) => `${name} is unreachable: no response before the timeout (${hint})`;
+  expect(run.firstLines().sort()).toEqual([
+    `ops: ${title('blog')}`,
+    `ops: ${title('shop')}`,
+    `shop: ${title('shop')}`,
+  ]);
+  const alerts = run.fsm.log.filter(({ Kind }) => Kind === 'alert.opened');
+  expect(alerts.map(({ Node, Title, Output }) => [Node, Title, Output.includes(hint)]).sort()).toEqual([
+    ['blog', title('blog'), true],
+    ['shop', title('shop'), true],
+  ]);
+  await silence(60);
+  expect(histories()).toEqual(['up unknown up', 'up unknown up', 'up', 'up']);
+  expect(run.firstLines().filter((line) => line.includes('has recovered'))).toHaveLength(3);
 });
 
 test.each([
-  ['the chat answers', [shop, blog], [chat], [shop, blog], ['down', 'down']],
-  ['another website answers', [shop, blog], [chat], [shop, chat], ['down', 'up']],
-  ['the chat is on its host', [shop], [shop], [shop], ['down']],
-  ['there is no receiver to ask', [shop, blog], [], [shop, blog], ['down', 'down']],
-])('a silent website is down if %s', async (_, hosts, peers, silent, healths) => {
-  const { uplink, seconds, silence } = await checked(hosts, peers);
-  silence(...silent);
-  expect([await seconds(100), uplink.isLost]).toEqual([healths, false]);
+  ['one website and the chat', sites('shop'), ['chat']],
+  [
+    'the first of two websites that are rarely checked',
+    [site('shop'), site('blog', {}, { interval: '1h' })],
+    ['relay'],
+  ],
+  ['targets that are only pinged', [pinged('shop'), pinged('blog')], ['relay']],
+])('a lost uplink is recognized by %s', async (_, targets, receivers) => {
+  const { run, cut, histories } = await checked(targets, receivers);
+  await cut(330);
+  expect(histories()[0]).toBe('up unknown');
+  expect(run.firstLines().filter((line) => !line.includes(hint))).toEqual([]);
 });
 
-test('one website and one receiver, which may be one machine, are unknown only for minutes', async () => {
-  const { seconds, silence } = await checked([shop]);
-  silence(shop, chat);
-  expect([await seconds(100), await seconds(250)]).toEqual([['unknown'], ['down']]);
+test.each([
+  ['the chat answers', sites('shop', 'blog'), ['chat'], ['shop', 'blog']],
+  [
+    'a website answers that is rarely checked',
+    [...sites('shop', 'blog'), site('docs', {}, { interval: '1h' })],
+    ['chat'],
+    ['shop', 'blog', 'chat'],
+  ],
+  ['it is the only thing outside', sites('shop', 'router'), ['relay'], ['shop', 'router']],
+])('a silent website is simply down if %s', async (_, targets, receivers, silent) => {
+  const { run, silence, histories } = await checked(targets, receivers);
+  await silence(100, ...silent);
+  expect(histories()[0]).toBe('up down');
+  expect(run.firstLines()).toContain('ops: shop is down: no response before the timeout');
 });
 
-test('several silent websites stay unknown as long as the receiver is silent too', async () => {
-  const { seconds, silence } = await checked([shop, blog]);
-  silence(shop, blog, chat);
-  expect(await seconds(400)).toEqual(['unknown', 'unknown']);
+test('no time is unknown while a ping is answered, which the leader cannot test by itself', async () => {
+  const { silence, histories } = await checked([...sites('shop', 'blog'), pinged('docs')]);
+  await silence(100, 'shop', 'blog');
+  expect(histories()).toEqual(['up down', 'up down', 'up']);
 });
 
-test('a receiver that died while websites answered excuses nothing', async () => {
-  const { seconds, silence } = await checked([shop, blog]);
-  silence(chat);
-  await seconds(750);
-  silence(shop, blog, chat);
-  expect(await seconds(60)).toEqual(['down', 'down']);
+test('one dead machine with many names is down', async () => {
+  const { run, silence, histories } = await checked(sites('shop', 'wiki'), ['talk', 'relay']);
+  await silence(400, 'shop');
+  expect(histories()).toEqual(['up down', 'up down']);
+  expect(run.firstLines().sort()).toEqual(
+    ['shop', 'wiki'].map((name) => `ops: ${name} is down: no response before the timeout (${hint})`),
+  );
 });
 
-test('a receiver that has never answered excuses nothing', async () => {
-  const { seconds, silence } = await checked([shop], [chat], new Set([chat]));
-  silence(shop, chat);
-  expect(await seconds(60)).toEqual(['down']);
+test('a failed name server is named as a possible cause, but makes no time unknown', async () => {
+  const { run, world, seconds, histories } = await checked(sites('shop', 'blog'));
+  world.resolves = false;
+  await seconds(100);
+  expect(histories()).toEqual(['up down', 'up down']);
+  expect(run.firstLines()).toEqual([expect.stringContaining(hint), expect.stringContaining(hint)]);
+});
+
+test('a local device and a parent are down, and the parent holds its websites back', async () => {
+  const child = site('shop', { depends_on: [{ node: 'internet' }] });
+  const { run, cut, histories } = await checked([...sites('router', 'internet'), child], ['chat']);
+  await cut(80, 'router');
+  expect(histories()).toEqual(['up down', 'up down', 'up unknown']);
+  expect(run.firstLines().sort()).toEqual(
+    ['internet', 'router'].map((name) => `ops: ${name} is down: no response before the timeout`),
+  );
+});
+
+test('a website is no parent because one of its checks depends on another', async () => {
+  const shop = site('shop');
+  shop.checks.push({ ...shop.checks[0]!, id: 'other', ...{ depends_on: [{ check: 'port' }] } });
+  const { cut, histories } = await checked([shop, site('blog')]);
+  await cut(100);
+  expect(histories()).toEqual(['up unknown', 'up unknown']);
+});
+
+test('what was down before stays down, and what stays silent afterwards is down from then on', async () => {
+  const { cut, silence, histories } = await checked(sites('shop', 'blog', 'docs'));
+  await silence(60, 'shop');
+  await cut(100);
+  await silence(100, 'shop', 'blog');
+  expect(histories()).toEqual(['up down', 'up unknown down', 'up unknown up']);
+});
+
+test.each([
+  ['a website', sites('shop', 'blog'), ['relay'], 'blog'],
+  ['a receiver', sites('shop'), ['chat'], 'chat'],
+])('%s that has died earlier is no second network', async (_, targets, receivers, dead) => {
+  const { silence, histories } = await checked(targets, receivers);
+  await silence(700, dead);
+  await silence(60, dead, 'shop');
+  expect(histories()[0]).toBe('up down');
+});
+
+test('an uplink that fails again before a check has recovered leaves no down time', async () => {
+  const { cut, silence, histories } = await checked([site('shop', {}, { interval: '60s' })], ['chat']);
+  await cut(100);
+  await silence(15);
+  await cut(200);
+  expect(histories()[0]).not.toContain('down');
+});
+
+test('a new leader that cannot resolve names continues the verdict, and ends it', async () => {
+  const { cut, silence, elect, histories } = await checked([
+    ...sites('shop', 'blog'),
+    site('docs', {}, { interval: '3m' }),
+  ]);
+  await cut(40);
+  elect();
+  await cut(300);
+  expect(histories()).toEqual(['up unknown', 'up unknown', 'up unknown']);
+  await silence(200, 'blog');
+  expect(histories()).toEqual(['up unknown up', 'up unknown down', 'up unknown up']);
+});
+
+test('a chat behind the uplink reads the cause afterwards', async () => {
+  const { run, cut, silence } = await checked(sites('shop', 'blog'), ['chat']);
+  run.unreachable.add('ops');
+  await cut(200);
+  await silence(30);
+  run.unreachable.clear();
+  await silence(120);
+  expect(run.firstLines()).toEqual([
+    expect.stringMatching(/shop.*our own connection may have been the cause/),
+  ]);
+});
+
+test('a silence holds the message of its target back', async () => {
+  const { run, cut } = await checked(sites('shop', 'blog'));
+  run.fleet.setAppliedMaintenance('blog', true);
+  await cut(100);
+  expect(run.firstLines()).toEqual([expect.stringContaining('ops: shop is unreachable')]);
+});
+
+test('a host that has lost its route notifies as soon', async () => {
+  const { run, world, cut, histories } = await checked([site('shop', {}, { interval: '30s' })], ['chat']);
+  world.hasRoute = false;
+  await cut(45);
+  expect([histories(), run.firstLines()]).toEqual([['up unknown'], [expect.stringContaining(hint)]]);
+});
+
+test('the leader connects only to targets outside that it may check', async () => {
+  const elsewhere = site('blog', { from: { select: { node: 'b' } } });
+  const { world, cut } = await checked([...sites('shop', 'router'), elsewhere], ['chat', 'relay']);
+  await cut(60, 'router');
+  expect(new Set(world.connections)).toEqual(new Set(['shop', 'chat'].map(addressOf)));
+});
+
+test('until an upgrade is finalized, only the text has the verdict, and it is written once', async () => {
+  const { run, cut, histories } = await checked(sites('shop', 'blog'));
+  const { state } = run.fsm.fsm;
+  state.formerRules = new Map(level9.formerRules);
+  await cut(60);
+  const row = state.catalog.check('shop', 'port');
+  await cut(60);
+  expect(state.catalog.check('shop', 'port')).toBe(row);
+  expect(histories()).toEqual(['up down', 'up down']);
+  expect(run.messages()).toEqual([expect.stringContaining(hint), expect.stringContaining(hint)]);
 });
 
 test('a threshold that predicts a failure is told, and is down time only once the failure has come', async () => {
-  const { run, answer, seconds } = await checked([shop]);
+  const { run, answer, seconds, histories } = await checked([site('shop')]);
   Object.assign(answer, { status: 'critical', output: 'valid for 6 more days', isPrediction: true });
-  expect(await seconds(60)).toEqual(['up']);
+  await seconds(60);
+  expect(histories()).toEqual(['up']);
   expect(run.firstLines()).toEqual([expect.stringContaining('valid for 6 more days')]);
   Object.assign(answer, { output: 'expired', isPrediction: false });
-  expect(await seconds(60)).toEqual(['down']);
+  await seconds(60);
+  expect(histories()).toEqual(['up down']);
 });

@@ -1,0 +1,7 @@
+import type { CheckRow } from '../../../proto/schema/catalog.ts';
+import type { UplinkDoubt } from '../../../proto/schema/result-cause.ts';
+
+/** Returns what the leader has stored with a silent check about our own connection. */
+export function storedDoubtOf({ resultCause }: CheckRow): UplinkDoubt | undefined {
+  return resultCause?.kind === 'uplink' ? resultCause.doubt : undefined;
+}
