@@ -3,11 +3,16 @@ import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { SilenceDraft, SilenceMatch } from '../../../../proto/schema/rpc/silences.ts';
 import type { Editor } from '../../../../server/leader/applied/editor-rules.ts';
+import { planNotify } from '../../../../server/leader/applied/notify-plan.ts';
 import { commandOf, planApply, planRemoval, storedAuthorOf } from '../../../../server/leader/applied/plan.ts';
-import { returnWarnings } from '../../../../server/leader/applied/pruned.ts';
+import { notifyWithPruned, returnWarnings, withReturns } from '../../../../server/leader/applied/pruned.ts';
+import { planReceiverRemoval, receiverCommand } from '../../../../server/leader/applied/receiver-plan.ts';
+import type { LeaderContext } from '../../../../server/leader/context.ts';
+import { expirePruned } from '../../../../server/leader/expire-pruned.ts';
 import { keepWithinLimits, prunedMax } from '../../../../server/state/fsm/applied/pruned-table.ts';
 import { pruneField } from '../../../../server/state/fsm/applied/store-command.ts';
 import { ruleOf } from '../../../../server/state/fsm/former-rules.ts';
+import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 import { type Definitions, sourcesOf } from './sources.ts';
 
@@ -30,6 +35,25 @@ class Cluster extends FsmHarness {
     });
     expect(error).toBeNull();
     return warnings;
+  }
+
+  /** The same for `notify`. Returns the names of what has got something back. */
+  applyNotify(block: object): string[] {
+    const { state, wallMs } = this;
+    const notify = JSON.stringify(block);
+    const plan = planNotify(state, notify, {
+      prune: true,
+      datacenter: 'dc1',
+      known: notifyWithPruned(state),
+    });
+    const changes = withReturns(state, plan.changes, { changed: [], notify, keepsPruned: true, wallMs });
+    const nothing = { after: state.appliedRevision, given: [], changed: [], removed: [] };
+    this.commit({
+      kind: 'definitions.store',
+      ...commandOf(nothing, author, 'dc1', plan),
+      ...pruneField(null),
+    });
+    return changes.flatMap(({ name, restored }) => (restored ? name : []));
   }
 
   removeJob(editor: Editor = null): void {
@@ -237,6 +261,51 @@ test.each<[string, boolean, (cluster: Cluster) => unknown, number?]>([
   act(cluster);
   cluster.apply(job());
   expect(cluster.url === url).toBe(expected);
+});
+
+test('a receiver and the heartbeat get their hidden values back, but not for another destination', () => {
+  const cluster = new Cluster();
+  const block = (secret: string, url = secret) => ({
+    receivers: [{ name: 'ops', type: 'webhook', url, headers: { 'X-Key': secret } }],
+    heartbeat: { url: secret },
+  });
+  const wrong = { receivers: [{ name: 'dev', type: 'slack', url: shop }] };
+  cluster.applyNotify(block(`${shop}s3cr3t`));
+  const stored = JSON.parse(cluster.state.appliedNotify);
+  cluster.applyNotify(wrong);
+  expect(() => cluster.applyNotify(block(hidden, 'https://other.example/'))).toThrow('to somebody else');
+  expect(cluster.applyNotify(block(hidden))).toEqual(['ops', 'heartbeat']);
+  expect(JSON.parse(cluster.state.appliedNotify)).toEqual(stored);
+  cluster.applyNotify(wrong);
+  const removal = planReceiverRemoval(cluster.state, ['ops'], []);
+  expect(removal.warnings).toEqual([]);
+  cluster.commit(receiverCommand(removal, author, { datacenter: 'dc1', isOnPage: false }));
+  expect(() => cluster.applyNotify(block(hidden))).toThrow('has none under this name');
+});
+
+test('the leader erases a pruned definition with one entry, and an apply that counted on it fails', async () => {
+  const cluster = new Cluster();
+  const { state } = cluster;
+  cluster.apply(job());
+  cluster.apply({});
+  const plan = runAtOnce(planApply(state, sourcesOf(job()), false));
+  const [clock, stop, { index }] = [new VirtualClock(), new AbortController(), state];
+  const leader: Partial<LeaderContext> = {
+    clock,
+    state: () => state,
+    clusterMs: () => cluster.clusterMs,
+    onChange: cluster.onChange,
+    propose: async (body) => cluster.commit(body),
+  };
+  void expirePruned(leader as LeaderContext, stop.signal);
+  await clock.settleFor(hourMs);
+  expect(state.pruned.size).toBe(1);
+  cluster.clusterMs += 7 * dayMs;
+  await clock.settleFor(hourMs);
+  stop.abort();
+  expect([state.pruned.size, state.index]).toEqual([0, index + 1]);
+  const { error } = cluster.commit({ kind: 'definitions.store', ...commandOf(plan, author, 'dc1') });
+  expect(error).toMatchObject({ code: 'INDEX_CHANGED' });
 });
 
 test('a step of the clock leaves a pruned silence its remaining time', () => {
