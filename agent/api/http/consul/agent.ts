@@ -80,13 +80,13 @@ export const agentRoutes = defineRoutes(() => import('./agent-schemas.ts'), {
   },
   'PUT /v1/agent/force-leave/{node}': {
     summary:
-      'Marks a failed or stopped node as permanently gone. The state of the node becomes `left`, and rollcall stops reporting the node as failed or missing. If the node was set up with `rollcall enroll`, its certificate and its tokens are revoked.',
+      'Marks a failed or stopped node as permanently gone. The state of the node becomes `left`, and rollcall stops reporting the node as failed or missing. If the node was set up with `rollcall enroll`, its certificate and its tokens are revoked. Its silences stay if they have an end.',
     access: 'operator:write',
     query: {
       prune: 'Also remove the node from the list of members.',
       by: 'Name of the author.',
       revoke:
-        'Remove an enrolled client agent and revoke its certificate and tokens even if the agent is alive. Also revokes a name that is not enrolled.',
+        'Remove an enrolled client agent and revoke its certificate and tokens even if the agent is alive. Also revokes a name that is not enrolled, and ends all silences of the node.',
     },
     answer: 'revocation',
     handler: forceLeave,
