@@ -162,7 +162,7 @@ export class TargetMonitor {
     const updates: TargetUpdate[] = [];
     const { applied } = state();
     const rows = [...applied.targets.values(), ...applied.cron_jobs.values()];
-    if (applied.targets.size > 0) this.#uplink.beginRound();
+    if (applied.targets.size > 0) await runSliced(clock, this.#uplink.beginRound());
     await runSliced(clock, this.#statuses.compare(rows, this.#running.nowMs(), updates));
     for (let at = 0; at < updates.length && !signal.aborted; at += updatesMax) {
       const some = updates.slice(at, at + updatesMax);

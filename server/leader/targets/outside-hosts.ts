@@ -52,7 +52,7 @@ export class OutsideHosts {
   readonly #clock: Clock;
   readonly #onAnswer: () => void;
   readonly #places = new Map<string, Place>();
-  #subnets: AddressList = listOf([]);
+  #subnets: AddressList;
   #witnesses: Witness[] = [];
 
   /** `onAnswer` is called at once whenever a host outside answers a test. */
@@ -60,6 +60,7 @@ export class OutsideHosts {
     this.#ports = ports;
     this.#clock = clock;
     this.#onAnswer = onAnswer;
+    this.#subnets = listOf(ports.subnets());
   }
 
   placeOf(host: string): Place {
@@ -73,17 +74,17 @@ export class OutsideHosts {
 
   /** Forgets all other hosts, and resolves those without an address, or all with `renews`. */
   async resolve(hosts: ReadonlySet<string>, renews: boolean, signal: AbortSignal): Promise<void> {
-    this.#subnets = listOf(this.#ports.subnets());
+    if (renews) this.#subnets = listOf(this.#ports.subnets());
     for (const host of this.#places.keys()) if (!hosts.has(host)) this.#places.delete(host);
     const due = hosts.values();
     const work = async () => {
       for (const host of due) {
         if (signal.aborted) return;
         const known = this.placeOf(host).addresses;
-        const isDue = !isIP(host) && (renews || known.length === 0);
-        const found = isDue
-          ? await this.#within(lookupTimeoutMs, (stop) => this.#ports.lookup(host, stop))
-          : [];
+        if (!renews && known.length > 0) continue;
+        const found = isIP(host)
+          ? known
+          : await this.#within(lookupTimeoutMs, (stop) => this.#ports.lookup(host, stop));
         this.#places.set(host, this.#place(host, found.length > 0 ? found : known));
       }
     };

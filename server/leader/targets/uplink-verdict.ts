@@ -50,13 +50,12 @@ function hasUnrelatedNetworks(signs: readonly Sign[]): boolean {
   const networksByName = Map.groupBy(signs, ({ name }) => name)
     .values()
     .map((own) => new Set(own.flatMap(({ addresses }) => addresses.map(networkOf))));
-  let groups: Set<string>[] = [];
+  const groupOf = new Map<string, Set<string>>();
   for (const networks of networksByName) {
-    const { related = [], others = [] } = Object.groupBy(groups, (group) =>
-      group.isDisjointFrom(networks) ? 'others' : 'related',
-    );
-    groups = [...others, related.reduce((all, group) => all.union(group), networks)];
+    const group = networks.values().reduce((all, each) => all.union(groupOf.get(each) ?? networks), networks);
+    for (const network of group) groupOf.set(network, group);
   }
+  const groups = [...new Set(groupOf.values())];
   return ['/16', '/32'].some(
     (size) => groups.filter((group) => group.values().some((network) => network.endsWith(size))).length > 1,
   );

@@ -8,6 +8,8 @@
  */
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
+import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
+import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
 import { reachedHostOf } from '../../../proto/schema/definitions/applied.ts';
@@ -76,6 +78,8 @@ export class Uplink {
   #membersBefore = new Map<string, Episode>();
   /** When anything outside has last answered. */
   #answeredMs = -Infinity;
+  /** When all names were last resolved. */
+  #renewedMs = -Infinity;
   #learnt = { config: undefined as unknown, revision: -1, againMs: 0, isRunning: false };
 
   /** `wake` asks for a new round, because a check may be waiting for the test. */
@@ -112,21 +116,22 @@ export class Uplink {
   }
 
   /** Call this before each comparison of all targets. */
-  beginRound(): void {
+  *beginRound(): Work<void> {
     const nowMs = this.#leader.clock.nowMs();
     [this.#membersBefore, this.#members] = [this.#members, new Map()];
     void this.#learn();
     const open = this.#open;
     if (open === null) return;
+    const isTested = open.phase !== 'testing';
     const hasMembers = this.#membersBefore.values().some((episode) => episode === open);
-    const verdict = hasMembers ? judgeUplink(this.#signs(open), open.verdict) : 'works';
+    const verdict = hasMembers ? judgeUplink(yield* this.#signs(open), open.verdict) : 'works';
     if (verdict === 'works') {
       open.endedMs = nowMs;
       // A test that has run while the connection returned may have found only some of the hosts.
       if (open.verdict !== 'unclear') this.#learnt.againMs = nowMs + reportMs;
       return;
     }
-    if (open.phase !== 'testing') [open.verdict, open.phase] = [verdict, 'judged'];
+    if (isTested) [open.verdict, open.phase] = [verdict, 'judged'];
     if (nowMs >= open.nextTestMs) void this.#test(open);
   }
 
@@ -211,11 +216,12 @@ export class Uplink {
     this.#wake();
   }
 
-  #signs(episode: Episode): Sign[] {
+  *#signs(episode: Episode): Work<Sign[]> {
     if (this.#answeredMs >= episode.sinceMs) return [{ name: '', addresses: [], state: 'answers' }];
     const signs = [...episode.silent.values(), ...this.#hosts.signsAfter(this.#answeredMs)];
     const { applied, catalog } = this.#leader.state();
-    for (const row of episode.phase === 'testing' ? [] : applied.targets.values()) {
+    if (episode.phase === 'testing') return signs;
+    yield* forEachSliced([...applied.targets.values()], (row) => {
       for (const [id, check] of this.#checksOf(row)) {
         const { addresses, isOutside } = this.#hosts.placeOf(check.host);
         const stored = isOutside && check.showsAnswer ? catalog.check(row.name, id) : undefined;
@@ -223,7 +229,7 @@ export class Uplink {
         const state = this.#stateOf(row, check, stored, episode);
         if (state !== null) signs.push({ name: row.name, addresses, state });
       }
-    }
+    });
     return signs;
   }
 
@@ -259,14 +265,17 @@ export class Uplink {
     const peers = (await notify?.peers?.()) ?? [];
     const candidates: Candidate[] = peers.map((peer) => ({ ...peer, name: `receiver ${peer.host}` }));
     const hosts = new Set(peers.map(({ host }) => host));
-    for (const row of state().applied.targets.values()) {
+    const collect = forEachSliced([...state().applied.targets.values()], (row) => {
       const checks = this.#isOnlyRemote(row) ? [] : [...this.#checksOf(row).values()];
       for (const { host } of checks) hosts.add(host);
       const endpoint = checks.find((check) => check.endpoint !== null)?.endpoint;
       if (endpoint && this.#mayConnect(row)) candidates.push({ ...endpoint, name: row.name });
-    }
+    });
+    await runSliced(clock, collect);
     // A router without a connection may answer each lookup with its own address, so known addresses stay then.
-    await this.#hosts.resolve(hosts, isDue && this.#open === null, this.#signal);
+    const renews = this.#open === null && clock.nowMs() >= this.#renewedMs + learnMs;
+    if (renews) this.#renewedMs = clock.nowMs();
+    await this.#hosts.resolve(hosts, renews, this.#signal);
     this.#hosts.choose(candidates);
     if (!this.#signal.aborted) await this.#hosts.test();
     if (isDue) this.#learnt.againMs = clock.nowMs() + (this.#hosts.hasWitness ? learnMs : relearnMs);

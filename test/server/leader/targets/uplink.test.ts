@@ -269,6 +269,16 @@ test('a new leader that cannot resolve names continues the verdict, and ends it'
   expect(histories()).toEqual(['up unknown up', 'up unknown down', 'up unknown up']);
 });
 
+test('a message about many targets has the remark too', async () => {
+  const check = { tcp: 'shop.example.com:443' };
+  const many = Array.from({ length: 12 }, (_, at) => site(`page-${at}`, {}, check));
+  const { run, cut } = await checked(many, ['chat']);
+  await cut(70);
+  const lines = run.firstLines();
+  expect(lines.length).toBeLessThan(many.length);
+  expect(lines.filter((line) => !line.includes(hint))).toEqual([]);
+});
+
 test('a chat behind the uplink reads the cause afterwards', async () => {
   const { run, cut, silence } = await checked(sites('shop', 'blog'), ['chat']);
   run.unreachable.add('ops');
@@ -281,7 +291,7 @@ test('a chat behind the uplink reads the cause afterwards', async () => {
   ]);
 });
 
-test('a silence holds the message of its target back', async () => {
+test('maintenance holds the message of its target back', async () => {
   const { run, cut } = await checked(sites('shop', 'blog'));
   run.fleet.setAppliedMaintenance('blog', true);
   await cut(100);
