@@ -2,11 +2,11 @@
  * Judges the pods of any other owner, such as an operator's `Cluster` or a Job without a CronJob, and pods
  * without an owner. The check cannot know how many pods such an owner wants, so it goes by those that exist.
  */
-import { critical } from '../types/check-type.ts';
+import { critical, warning } from '../types/check-type.ts';
 import type { Job } from './cron-job.ts';
 import { type ClusterNodes, judgeWorkload, type WorkloadRecord } from './judge-workload.ts';
 import { failingPod } from './loops.ts';
-import { type Finding, type OwnerName, type Timing, undecided } from './objects.ts';
+import { type Finding, newest, type OwnerName, type Timing, undecided, withMessage } from './objects.ts';
 import type { Pod } from './pod.ts';
 
 export interface Owner extends OwnerName {
@@ -21,7 +21,7 @@ export interface OwnerRecord extends WorkloadRecord {
   jobFault?: string | undefined;
 }
 
-/** Returns undefined if the owner is no item, because its pods have ended or are gone. */
+/** Returns undefined if the owner is no item, because it has ended without a failure or is gone. */
 export function judgeOwner(
   id: string,
   owner: Owner | undefined,
@@ -45,6 +45,8 @@ export function judgeOwner(
     const summary = job.isActive ? 'is in a crash loop' : 'has failed';
     if (jobFault) return [critical(`Job ${namespace}/${job.name} ${summary}: ${jobFault}`), { jobFault }];
   }
+  const failure = owner && reportedFailure(owner);
+  if (failure) return [warning(failure), {}];
   if (owner === undefined || wanted === 0) {
     // An operator deletes a pod before it creates the next one.
     const emptyMs = running.some((pod) => pod.deadlineMs > nowMs) ? nowMs : (earlier?.emptyMs ?? nowMs);
@@ -79,4 +81,15 @@ export function judgeOwner(
   const [finding, record] = judgeWorkload(workload, pods, nodes, earlier ?? {}, timing);
   const isOnlyQueued = finding.status === 'critical' && !record.loop && running.every(isQueued);
   return [isOnlyQueued ? { ...finding, status: 'warning' } : finding, record];
+}
+
+/**
+ * Describes a Job, or a pod without an owner, that has failed for good: nothing will start it again. The failure
+ * is only a warning, because it may be months old when the check begins.
+ */
+function reportedFailure({ kind, namespace, name, isStatic, job, pods }: Owner): string | undefined {
+  const failed = pods.filter((pod) => pod.hasFailed && pod.deadlineMs === 0);
+  const hasFailed = job ? job.failedMs > 0 : kind === 'Pod' && !isStatic && failed.length > 0;
+  if (!hasFailed) return undefined;
+  return withMessage(`${kind} ${namespace}/${name} has failed`, newest(failed)?.reason || job?.message);
 }

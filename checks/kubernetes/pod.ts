@@ -102,6 +102,7 @@ export function readPod({ metadata, spec, status }: ApiPod) {
     /** When a deleted pod should be gone, or 0 if the pod was not deleted. */
     deadlineMs: timeOf(metadata.deletionTimestamp),
     hasEnded,
+    hasFailed: status.phase === 'Failed',
     /** Whether the pod is meant to end, like that of a Job. */
     isTask,
     /** Whether a queue holds the pod back on purpose. */

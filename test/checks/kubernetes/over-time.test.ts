@@ -355,7 +355,27 @@ describe('a Job', () => {
     const objectsAt = (second: number) =>
       second < 1_200 ? [node(), job(undefined, second > 640 ? failed : {}), ...failedPods(second)] : [node()];
     expect(await changes(25, objectsAt)).toEqual(['job/run critical 5', 'job/run passing 20']);
-    expect(await changes(5, () => objectsAt(900))).toEqual([]);
+  });
+
+  test.each([
+    ['with its pod', [job(undefined, failed), ...failedPods(0)], ['job/run warning 0', 'job/run passing 2']],
+    ['without a pod', [job(undefined, failed)], ['job/run warning 0', 'job/run passing 2']],
+    [
+      'unless it has succeeded at last',
+      [job(undefined, { conditions: [{ type: 'Complete', status: 'True' }] }), ...failedPods(0)],
+      [],
+    ],
+  ])('that has failed at once is a warning until it is deleted, %s', async (_, objects, expected) => {
+    expect(await changes(4, (second) => [node(), ...(second < 120 ? objects : [])])).toEqual(expected);
+  });
+
+  test.each([
+    ['Failed', ['pod/a0 warning 0']],
+    ['Succeeded', []],
+  ])('is not needed to report a pod that has ended as %s', async (phase, expected) => {
+    const { metadata, status, ...rest } = failedPods(0)[0] as Json;
+    const alone = { ...rest, metadata: { ...metadata, ownerReferences: [] }, status: { ...status, phase } };
+    expect(await changes(2, () => [node(), alone])).toEqual(expected);
   });
 
   test('that deletes its crashing pod when it gives up stays critical until it is deleted', async () => {
