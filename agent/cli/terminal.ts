@@ -156,7 +156,12 @@ export function withPrintableOutput(io: Io): Io {
  * line whose width can be measured for a table.
  */
 export function stripControlChars(text: string): string {
-  return replaceControlChars(text, (character) =>
+  return replaceControlChars(text.replaceAll('\r\n', '\n'), (character) =>
     character === '\t' || character === '\n' ? ' ' : '\u{fffd}',
   );
+}
+
+/** Splits an output into printable lines. Web servers and Windows programs end theirs with CR LF. */
+export function plainLines(text: string): string[] {
+  return text.split('\n').map((line) => stripControlChars(line.replace(/\r$/, '')));
 }

@@ -5,7 +5,7 @@ import { LightAbortController } from '../../proto/runtime/tasks/light-abort.ts';
 import { withFailingItems } from '../local/applied/test-runs.ts';
 import type { CheckInFile } from './checks-of-files.ts';
 import { paintStatus } from './output/colors.ts';
-import { type Io, stripControlChars } from './terminal.ts';
+import { type Io, plainLines, stripControlChars } from './terminal.ts';
 import { repeatLines, type TestRun, testCheck } from './test-check.ts';
 
 type Host = Parameters<typeof testCheck>[2];
@@ -30,10 +30,10 @@ export async function testAllChecks(checks: readonly CheckInFile[], host: Host, 
     counts[run === null ? 'skipped' : status === 'passing' ? 'passed' : 'failed']++;
     const label = status.padEnd('critical'.length);
     const title = stripControlChars(run ? `${id} (${Math.round(run.durationMs)} ms)` : `${id}: ${obstacle}`);
-    const shown = status === 'passing' || output.trim() === '' ? [] : output.trimEnd().split('\n');
+    const shown = status === 'passing' || output.trim() === '' ? [] : plainLines(output.trimEnd());
     const lines = [
       `${io.display.colors ? paintStatus(status, label) : label}  ${title}`,
-      ...shown.map((line) => `  | ${stripControlChars(line)}`),
+      ...shown.map((line) => `  | ${line}`),
       ...(run ? repeatLines(run) : []),
     ];
     const json = { id, status, ...(run ?? { reason: obstacle }) };

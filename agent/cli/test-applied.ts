@@ -3,7 +3,7 @@ import { definitionKindNames } from '../../proto/schema/constants.ts';
 import type { ApiApplyResult, ApiChangesTest } from '../api/http/applied/apply-schemas.ts';
 import { type Api, parseJson } from './http-api.ts';
 import { paintStatus } from './output/colors.ts';
-import { type Io, stripControlChars } from './terminal.ts';
+import { type Io, plainLines, stripControlChars } from './terminal.ts';
 
 type Test = ApiChangesTest['Tests'][number];
 
@@ -57,7 +57,7 @@ function linesOf({ Kind, Name, CheckID, Answers }: Test, colors: boolean): strin
     const isCounted = Status === 'passing' && Count > passingNamesMax;
     const hosts = isCounted ? `${Count} hosts` : stripControlChars(`${Names.join(', ')}${more}`);
     const word = statusWords[Status] ?? Status;
-    const [first = '', ...rest] = Output.split('\n').map(stripControlChars);
+    const [first = '', ...rest] = plainLines(Output);
     return [
       `  ${hosts}${InMaintenance ? ' (in maintenance)' : ''}: ${colors ? paintStatus(word) : word}${first && `: ${first}`}`,
       ...rest.map((line) => `    | ${line}`),

@@ -21,7 +21,7 @@ import { checkNameFields, isKnownName, requireNode, warnIfHidden } from '../name
 import { ago } from '../output/age.ts';
 import { formatRecord } from '../output/format-event.ts';
 import { agentLines, formatEvidence } from '../output/format-evidence.ts';
-import { Exit, exitFailed, type Io, isTerminal, stripControlChars } from '../terminal.ts';
+import { Exit, exitFailed, type Io, isTerminal, plainLines, stripControlChars } from '../terminal.ts';
 
 const pageEvents = 20;
 /**
@@ -95,7 +95,7 @@ async function printFailedCheck(api: Api, node: string, options: SharedOptions, 
   if (options.format === 'json') return printJson(io, [failed, ...since]);
   const check = stripControlChars(`${node}/${failed.Check}`);
   await io.print(`${check} became ${failed.To} at ${whenOf(failed, io)} (event ${failed.Offset}).\n`);
-  for (const line of agentLines(failed.Evidence) ?? outputText(failed.Output).split('\n'))
+  for (const line of agentLines(failed.Evidence) ?? plainLines(outputText(failed.Output)))
     await io.print(`  ${stripControlChars(line)}\n`);
   await printSince(since, io);
 }
@@ -119,7 +119,7 @@ async function printSiteChecks(checks: readonly ApiCheck[], options: SharedOptio
     await io.print(
       `${stripControlChars(`${Node}/${CheckID}`)} became ${check.RollcallStatus ?? check.Status} at ${LastChange}.\n`,
     );
-    for (const line of outputText(Output).split('\n')) await io.print(`  ${stripControlChars(line)}\n`);
+    for (const line of plainLines(outputText(Output))) await io.print(`  ${line}\n`);
   }
 }
 

@@ -1,6 +1,6 @@
 /** Prints the result of a check. */
 import type { ItemResult } from '../../../checks/types/check-type.ts';
-import { plainDisplay, stripControlChars } from '../terminal.ts';
+import { plainDisplay, plainLines, stripControlChars } from '../terminal.ts';
 import { paintStatus } from './colors.ts';
 
 export interface ShownResult {
@@ -21,7 +21,7 @@ export function checkResultLines(title: string, result: ShownResult, { colors } 
   const output = result.output.trimEnd();
   return [
     `${title}: ${colors ? paintStatus(result.status) : result.status} after ${Math.round(result.durationMs)} ms`,
-    ...(output === '' ? [] : output.split('\n').map((line) => `  | ${stripControlChars(line)}`)),
+    ...(output === '' ? [] : plainLines(output).map((line) => `  | ${line}`)),
     ...result.metrics.map(
       ({ name, value, unit }) => `  ${stripControlChars(name)} = ${rounded(value)}${stripControlChars(unit)}`,
     ),
@@ -42,10 +42,9 @@ function itemLines(items: NonNullable<ShownResult['items']>, colors: boolean): s
     return items
       .filter((item) => item.status === status)
       .flatMap(({ name, output }) =>
-        (output.includes(name) ? output : `${name}: ${output}`)
-          .trimEnd()
-          .split('\n')
-          .map((line, index) => `  ${index === 0 ? label : indent}  ${stripControlChars(line)}`),
+        plainLines((output.includes(name) ? output : `${name}: ${output}`).trimEnd()).map(
+          (line, index) => `  ${index === 0 ? label : indent}  ${line}`,
+        ),
       );
   });
 }

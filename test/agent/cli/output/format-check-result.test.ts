@@ -8,7 +8,7 @@ test('a result without output is one line', () => {
 });
 
 test('output keeps its lines and loses control characters', () => {
-  const output = 'one\n\u001b]0;title\u0007two\n\n';
+  const output = 'one\r\n\u001b]0;title\u0007two\r\n\n';
   const shown = { ...empty, output, details: { reason: '\u001b[31mred', load: 0.123456 } };
   expect(checkResultLines('Run 1', shown).slice(1)).toEqual([
     '  | one',
