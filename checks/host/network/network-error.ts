@@ -5,6 +5,7 @@
 import { formatAddress } from '../../../proto/parse/address.ts';
 import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
+import { withoutNodeAdvice } from '../../../proto/wording/certificate-error.ts';
 import { openFileErrors } from '../../open-file-limits.ts';
 import { LookupError } from '../dns/name-servers.ts';
 
@@ -37,7 +38,7 @@ function reworded(cause: DialError, network: string, target: Endpoint | string):
   if (connectText !== undefined) return `dial ${network} ${address}: connect: ${connectText}`;
   if (code === 'ECONNRESET') return `read ${network} ${address}: connection reset by peer`;
   if (code === 'EPIPE') return `write ${network} ${address}: broken pipe`;
-  if (isCertificateError(code)) return `tls: failed to verify certificate: ${message}`;
+  if (isCertificateError(code)) return `tls: failed to verify certificate: ${withoutNodeAdvice(message)}`;
   if (notTls.has(code)) return 'tls: first record does not look like a TLS handshake';
   if (reason !== undefined) return `tls: ${reason}`;
   return message || code;

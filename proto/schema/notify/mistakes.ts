@@ -8,6 +8,7 @@ import { suggest } from '../../wording/suggest.ts';
 import { openByRoutes, openText, unroutedSeverity, unroutedText } from './audience.ts';
 import { type NotifyConfig, nobody } from './config.ts';
 import { notifyConfigOf } from './config-of.ts';
+import { indexOfJoinedAddresses, joinedAddressesText } from './joined-addresses.ts';
 import { findNeverMatching, findOverriddenByDefault, findUnusedKeys } from './route-mistakes.ts';
 import { receiversIn, takesAll, writtenRoutes } from './routes.ts';
 import type { NotifySettings } from './settings.ts';
@@ -23,6 +24,10 @@ export function reportNotifyMistakes(
   for (const [index, name] of names.entries()) {
     if (names.indexOf(name) === index) continue;
     report('error', ['receivers', index, 'name'], `"${name}" is the name of another receiver too`);
+  }
+  for (const [index, receiver] of receivers.entries()) {
+    const at = indexOfJoinedAddresses(receiver);
+    if (at >= 0) report('refusal', ['receivers', index, 'to', at], joinedAddressesText);
   }
   const checkNames = (path: Path, given: string | readonly string[] = []) => {
     const unknown = [given].flat().find((name) => !names.includes(name));

@@ -328,3 +328,18 @@ describe('with a leader', () => {
     expect(read.join()).not.toContain('payroll');
   });
 });
+
+test.each([
+  ['h@example.com, Bob <i@example.com>', true],
+  ['h@example.com; <i@example.com>', true],
+  ['h@example.com Bob <i@example.com>', true],
+  ['root@localhost,"Bob" <i@example.com>', true],
+  ['Doe, Bob <i@example.com>', false],
+  ['Ops @ Acme, Inc. <i@example.com>', false],
+  ['i@example.com <i@example.com>', false],
+  ['"h@example.com, by Bob" <i@example.com>', false],
+])('the recipient %s is refused as several addresses: %s', (entry, isRefused) => {
+  const mail = { name: 'mail', type: 'email', server: 'smtp:587', from: 'a@example.com', to: [entry] };
+  const refusal = expect.stringMatching(/^refusal receivers\.0\.to\.0: has several addresses/);
+  expect(mistakesOf({ receivers: [mail] })).toEqual(isRefused ? [refusal] : []);
+});

@@ -1,4 +1,5 @@
 /** Describes a connection error in one sentence, and names the setting that may fix it. */
+import { withoutNodeAdvice } from '../../../../../proto/wording/certificate-error.ts';
 import { plainNetworkResult } from '../../../../../proto/wording/check-output.ts';
 
 const hints: ReadonlyArray<readonly [codes: RegExp, hint: string]> = [
@@ -9,7 +10,7 @@ const hints: ReadonlyArray<readonly [codes: RegExp, hint: string]> = [
 /** Returns the error message in plain words, followed by a hint if there is one for the Node.js error `code`. */
 export function connectionReason(code: string, message: string): string {
   const hint = hints.find(([codes]) => codes.test(code))?.[1];
-  const plain = message.replace(
+  const plain = withoutNodeAdvice(message).replace(
     /^(?:dial|read|write) tcp(?: (\S+: )|: ).*/,
     (all, address = '') => address + plainNetworkResult(all),
   );
