@@ -54,7 +54,7 @@ const neutralLocale = 'C.UTF-8';
  */
 export type ProgramRequest = Pick<SpecOf<'script'>, 'args' | 'cwd'> &
   Partial<Omit<SpecOf<'script'>, 'type'>> &
-  Pick<SpawnRequest, 'input' | 'isSystemTool' | 'stopAtOutput'>;
+  Pick<SpawnRequest, 'input' | 'isSystemTool' | 'stopAtOutput' | 'separatesStreams'>;
 
 type PathFacts = Pick<HostFacts, 'disk' | 'file' | 'sha256' | 'firstLine' | 'isDirectlyAccessible'>;
 
@@ -150,6 +150,7 @@ export class Sandbox {
       ...(request.limits === undefined ? {} : { limits: request.limits }),
       ...(request.stopAtOutput === undefined ? {} : { stopAtOutput: request.stopAtOutput }),
       ...(request.isSystemTool ? { isSystemTool: true } : {}),
+      ...(request.separatesStreams ? { separatesStreams: true } : {}),
     });
     if (result.exitCode === 0 && !result.timedOut)
       return { ok: true, result, argv: program.argv, advice: '' };

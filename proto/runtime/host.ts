@@ -133,6 +133,8 @@ export interface SpawnResult {
   readonly durationMs: number;
   /** stdout and stderr in order of arrival, truncated to the limit of the request. */
   readonly output: Uint8Array;
+  /** With `separatesStreams`: stdout alone, truncated in the same way. */
+  readonly stdout?: Uint8Array;
   /**
    * Total number of bytes that the process wrote; larger than `output.length` if the output was truncated.
    */
@@ -162,6 +164,11 @@ export interface SpawnRequest {
   readonly killAfterMs: number;
   /** Maximum output to keep, in bytes. The start and the end are kept. */
   readonly outputBytesMax: number;
+  /**
+   * Gives stderr a pipe of its own, so that the result has `stdout`. What the program writes to both streams
+   * at nearly the same time can then arrive in another order. Default: false.
+   */
+  readonly separatesStreams?: boolean;
   readonly uid?: number;
   readonly gid?: number;
   /** Supplementary groups, of which there is at least one. They need `uid`, `gid` and `setpriv`. */

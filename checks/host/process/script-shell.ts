@@ -8,6 +8,7 @@
  * | 1 and 2 | `startMark`, the shell's message if a signal killed the script, and then `endMark` |
  * | 3 | the input of the script, if it has any |
  * | 4 | all output of the script. The shell gets it as descriptor 1, and moves it. A shell for many scripts has only the reading end, so that the pipe ends with each script that leaves no writer behind |
+ * | 5 | with `separatesStreams`, the script's standard error, which is then not in descriptor 4 |
  */
 import { constants } from 'node:os';
 import { posix } from 'node:path';
@@ -44,7 +45,7 @@ export const firstCode = `command trap '' ${groupSignals} 2>/dev/null
   read -r children </proc/$$/task/$$/children
   for child in $children; do kill -9 "-$child"; done
   kill -9 0
-}; } <&2 >/dev/null 2>&1 3<&- &
+}; } <&2 >/dev/null 2>&1 3<&- 5<&- &
 ${outliveSignals}
 exec 4>&1 >&2
 `;
@@ -66,6 +67,7 @@ export function sharedShellCode(request: SpawnRequest, steps: readonly string[])
     'kill -0 $!',
     ...(request.mayHang ? [] : [changeFolder(request.cwd ?? '.')]),
     ...(request.isSystemTool ? [] : ['exec 4>/proc/self/fd/4']),
+    ...(request.separatesStreams ? ['exec 5>/proc/self/fd/5'] : []),
     'unset PWD OLDPWD',
     ...Object.entries(request.env).map(([name, value]) => `export ${name}=${quote(value)}`),
   ];
@@ -73,11 +75,15 @@ export function sharedShellCode(request: SpawnRequest, steps: readonly string[])
 }
 
 /** Everything happens in a subshell, so that nothing remains for the next script. */
-function scriptCode(preparation: string, { argv, input }: SpawnRequest, steps: readonly string[]): string {
+function scriptCode(
+  preparation: string,
+  { argv, input, separatesStreams }: SpawnRequest,
+  steps: readonly string[],
+): string {
   const commands = [
     preparation,
     "printf '\\0started\\n'",
-    `exec >&4 2>&4 4>&- ${input === undefined ? '</dev/null' : '<&3'} 3<&-`,
+    `exec >&4 2>&${separatesStreams ? 5 : 4} 4>&- 5>&- ${input === undefined ? '</dev/null' : '<&3'} 3<&-`,
     ...steps,
     `exec ${argv.map(quote).join(' ')}`,
   ];

@@ -7,12 +7,12 @@ import { closeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import { afterRunning } from '../../../proto/runtime/tasks/running-time.ts';
-import type { OutputBuffer } from '../../output-buffer.ts';
 import { orNullAfter } from '../../types/timeout.ts';
 import { afterPoll } from '../after-poll.ts';
 import { OutputPipe } from './output-pipe.ts';
 import { openOutput, type PooledPipe } from './pipe-pool.ts';
 import { type Exit, ProcessGroup } from './process-group.ts';
+import type { ProgramOutput } from './program-output.ts';
 import { endMark, exitOfScript, firstCode, startMark } from './script-shell.ts';
 
 /** How long to wait for the shell to start a script, or to exit. */
@@ -24,7 +24,7 @@ const bytesPerRead = 65_536;
 const clock = hostClock({ keepAlive: true });
 
 interface Run {
-  readonly output: OutputBuffer;
+  readonly output: ProgramOutput;
   onStart(): void;
   onExit(exit: Exit): void;
 }
@@ -33,16 +33,18 @@ interface Run {
 export interface ProgramStreams {
   readonly input?: Socket | undefined;
   readonly output?: Socket | undefined;
-  /** Takes the place of `output` in a shell for many scripts, each of which opens this pipe anew. */
-  readonly shared?: PooledPipe;
+  /** Standard error, if it does not share `output`. */
+  readonly errors?: Socket | undefined;
+  /** Take the place of `output` and `errors` in a shell for many scripts, each of which opens them anew. */
+  readonly shared?: readonly PooledPipe[];
 }
 
 export class ShellProcess {
   readonly group: ProcessGroup;
   readonly #child: ChildProcess;
-  readonly #shared: PooledPipe | undefined;
+  readonly #shared: readonly PooledPipe[];
   readonly #sockets: ReadonlyArray<Socket | null | undefined>;
-  #pipe: OutputPipe | null;
+  #pipes: readonly OutputPipe[];
   /** Whether the last script has ended by itself. */
   #hasExited = false;
   /** Resolves when the shell has ended, with whether any process was left behind. */
@@ -59,10 +61,12 @@ export class ShellProcess {
   ) {
     this.#child = child;
     this.group = new ProcessGroup(child.pid);
-    this.#shared = streams.shared;
-    const output = streams.output ?? child.stdout;
-    this.#sockets = [...(child.stdio as Array<Socket | null>), streams.input, streams.output];
-    this.#pipe = output && new OutputPipe(output, { push: (chunk) => this.#run?.output.push(chunk) });
+    this.#shared = streams.shared ?? [];
+    const stdio = child.stdio as Array<Socket | null>;
+    this.#sockets = [...stdio, streams.input, streams.output, streams.errors];
+    this.#pipes = [streams.output ?? stdio[1], streams.errors ?? stdio[5]].flatMap((stream, at) =>
+      stream ? new OutputPipe(stream, { push: (chunk) => this.#run?.output.sinks[at]?.push(chunk) }) : [],
+    );
     child.stderr!.on('data', (chunk: Buffer) => this.#receive(chunk.toString('latin1')));
     this.#ended = new Promise((resolve) => {
       child.once('exit', (exitCode, signal) => {
@@ -81,14 +85,21 @@ export class ShellProcess {
   }
 
   /** Sends the code for a script. Resolves when the script starts or cannot start, or after a second. */
-  run(code: string, output: OutputBuffer): Promise<{ hasStarted: boolean; exited: Promise<Exit> }> {
-    const opened = this.#shared && this.#cleanedUp === null ? openOutput(this.#shared.reader) : undefined;
-    if (opened) this.#pipe = new OutputPipe(opened.stream, output);
-    if (this.#cleanedUp !== null || opened === null)
+  run(code: string, output: ProgramOutput): Promise<{ hasStarted: boolean; exited: Promise<Exit> }> {
+    const opened =
+      this.#cleanedUp === null ? this.#shared.flatMap(({ reader }) => openOutput(reader) ?? []) : [];
+    if (opened.length > 0)
+      this.#pipes = opened.map(({ stream }, at) => new OutputPipe(stream, output.sinks[at]!));
+    const closeWriters = (): void => {
+      for (const { descriptor } of opened) closeSync(descriptor);
+    };
+    if (this.#cleanedUp !== null || opened.length < this.#shared.length) {
+      closeWriters();
       return Promise.resolve({
         hasStarted: false,
         exited: Promise.resolve({ exitCode: null, signal: 'SIGKILL' }),
       });
+    }
     const started = new Promise<{ hasStarted: boolean; exited: Promise<Exit> }>((resolve) => {
       const settle = (hasStarted: boolean) => {
         timer.cancel();
@@ -101,8 +112,8 @@ export class ShellProcess {
       void exited.then(() => settle(false));
       this.#child.stdin!.write(code);
     });
-    // Until the script has opened the pipe, this writer keeps the stream from ending.
-    return opened ? started.finally(() => closeSync(opened.descriptor)) : started;
+    // Until the script has opened the pipes, these writers keep the streams from ending.
+    return started.finally(closeWriters);
   }
 
   #receive(text: string): void {
@@ -119,13 +130,14 @@ export class ShellProcess {
    * run another script. The output is then complete only after `close`.
    */
   async finishRun(): Promise<boolean> {
-    const pipe = this.#pipe!;
     // A script may have passed its output to an older process, such as a shared SSH connection.
-    if (this.#shared) return pipe.ended();
+    if (this.#shared.length > 0)
+      return !(await Promise.all(this.#pipes.map((each) => each.ended()))).includes(false);
+    const pipe = this.#pipes[0]!;
     if (pipe.isPaused) return false;
     // Between these two steps, the event loop reads every pipe that has data.
     await afterPoll().then(afterPoll);
-    if (pipe.isPaused || this.#run!.output.totalBytes >= bytesPerRead) return false;
+    if (pipe.isPaused || this.#run!.output.all.totalBytes >= bytesPerRead) return false;
     this.#run = null;
     return true;
   }
@@ -140,13 +152,11 @@ export class ShellProcess {
 
   /** Kills the process group. It does so only once, because the kernel may reuse the id afterwards. */
   kill(): Promise<boolean> {
-    this.#cleanedUp ??= this.group
-      .cleanUp(this.#pipe ? [this.#pipe] : [], this.#hasExited)
-      .then((hasLeftAny) => {
-        for (const socket of this.#sockets) socket?.destroy();
-        this.#shared?.release(!hasLeftAny);
-        return hasLeftAny;
-      });
+    this.#cleanedUp ??= this.group.cleanUp(this.#pipes, this.#hasExited).then((hasLeftAny) => {
+      for (const socket of this.#sockets) socket?.destroy();
+      for (const pipe of this.#shared) pipe.release(!hasLeftAny);
+      return hasLeftAny;
+    });
     return this.#cleanedUp;
   }
 }

@@ -10,13 +10,14 @@ import { posix } from 'node:path';
 import type { Spawner, SpawnLimits, SpawnRequest, SpawnResult } from '../../../proto/runtime/host.ts';
 import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
 import { LightAbortController } from '../../../proto/runtime/tasks/light-abort.ts';
-import { OutputBuffer, textOf } from '../../output-buffer.ts';
+import { textOf } from '../../output-buffer.ts';
 import { defaultPath, interpreterOf, setprivPath } from '../../script/verify-program.ts';
 import { firstLine, isDirectlyAccessible } from '../path-access.ts';
 import { lastPid, mayHaveOrphansAfter } from './new-orphans.ts';
 import { OutputPipe } from './output-pipe.ts';
 import { PipePool } from './pipe-pool.ts';
 import { type Exit, limitTime, ProcessGroup } from './process-group.ts';
+import { ProgramOutput } from './program-output.ts';
 import { createInputPipe } from './real-pipe.ts';
 import {
   changeFolder,
@@ -50,12 +51,13 @@ async function run(original: SpawnRequest, pool: ShellPool, pipes: PipePool): Pr
 }
 
 /** Returns the buffer for a program's output, which interrupts the program at `stopAtOutput`. */
-function outputOf({ outputBytesMax, stopAtOutput }: SpawnRequest, group: ProcessGroup): OutputBuffer {
-  const output = new OutputBuffer(outputBytesMax);
+function outputOf(request: SpawnRequest, group: ProcessGroup): ProgramOutput {
+  const output = new ProgramOutput(request);
+  const { stopAtOutput } = request;
   if (stopAtOutput === undefined) return output;
-  output.onPush = () => {
-    if (!stopAtOutput.test(textOf(output.bytes()))) return;
-    output.onPush = null;
+  output.all.onPush = () => {
+    if (!stopAtOutput.test(textOf(output.all.bytes()))) return;
+    output.all.onPush = null;
     // A shared shell outlives this signal.
     group.signal('SIGINT');
   };
@@ -66,16 +68,20 @@ async function runWithoutShell(request: SpawnRequest, pipes: PipePool): Promise<
   const steps = setupSteps(request);
   // This shell replaces itself with the program.
   const wrapper = steps.length === 0 ? [] : ['/bin/sh', '-c', `${steps.join(' && ')} && exec "$@"`, 'sh'];
-  const { child, error, streams } = await startWithPipes(request, pipes, (input, output) =>
-    start([...wrapper, ...request.argv], request, { stdio: [input, output, output] }),
+  const { child, error, streams } = await startWithPipes(
+    request,
+    pipes,
+    ({ input, output, errors = output }) =>
+      start([...wrapper, ...request.argv], request, { stdio: [input, output, errors] }),
   );
   if (child === null) return notStarted(error);
   const stdin = streams.input ?? child.stdin;
   stdin?.on('error', () => {}).end(request.input ?? '');
   const group = new ProcessGroup(child.pid);
   const output = outputOf(request, group);
-  const sources = streams.output ? [streams.output] : [child.stdout!, child.stderr!];
-  const outputs = sources.map((stream) => new OutputPipe(stream, output));
+  const outputs = [streams.output ?? child.stdout, streams.errors ?? child.stderr].flatMap((stream, at) =>
+    stream ? new OutputPipe(stream, output.sinks[at]!) : [],
+  );
   const exited = new Promise<Exit>((resolve) => {
     child.once('exit', (exitCode, signal) => resolve({ exitCode, signal }));
   });
@@ -87,7 +93,7 @@ async function runWithoutShell(request: SpawnRequest, pipes: PipePool): Promise<
 async function runInOwnShell(request: SpawnRequest, pipes: PipePool): Promise<SpawnResult> {
   const shell = await startShell(request, pipes);
   if (shell instanceof Error) return notStarted(shell);
-  const output = new OutputBuffer(request.outputBytesMax);
+  const output = new ProgramOutput(request);
   const startedAtMs = performance.now();
   const { exited } = await shell.run(ownShellCode(request, setupSteps(request)), output);
   const end = await waitForEnd(request, shell.group, exited, startedAtMs);
@@ -108,7 +114,7 @@ async function runInSharedShell(
   const pidBefore = isTool ? 0 : lastPid();
   if (pidBefore === null) return null;
   // A shell cannot change these for its child. The shell of a system tool has a socket for the output.
-  const kind = `${request.uid}:${request.gid}:${request.groups}:${request.nice}:${isTool}`;
+  const kind = `${request.uid}:${request.gid}:${request.groups}:${request.nice}:${isTool}:${request.separatesStreams}`;
   const shell = pool.take(kind) ?? (await startSharedShell(request, pipes));
   if (shell instanceof Error) return null;
   const output = outputOf(request, shell.group);
@@ -143,37 +149,43 @@ async function waitForEnd(
   return { ...exit, timedOut: limit.timedOut(), durationMs: performance.now() - startedAtMs };
 }
 
-function resultOf(end: End, output: OutputBuffer, leftProcesses: boolean): SpawnResult {
-  const result = { output: output.bytes(), outputBytes: output.totalBytes, leftProcesses, ...end };
-  // The child process and its pipes refer to the buffer, and often stay in the heap until a full garbage
-  // collection, which an idle agent runs only every few hours.
-  output.clear();
-  return result;
+function resultOf(end: End, output: ProgramOutput, leftProcesses: boolean): SpawnResult {
+  return { ...output.take(), leftProcesses, ...end };
 }
 
 async function startShell(request: SpawnRequest, pipes: PipePool): Promise<ShellProcess | Error> {
-  const { child, error, streams } = await startWithPipes(request, pipes, (input, output) =>
-    startSh(request, input, output),
-  );
+  const { child, error, streams } = await startWithPipes(request, pipes, (ends) => startSh(request, ends));
   return child === null ? error : new ShellProcess(child, request.input, streams);
 }
 
 async function startSharedShell(first: SpawnRequest, pipes: PipePool): Promise<ShellProcess | Error> {
   const request = { ...first, cwd: '/', mayHang: false, env: {} };
   if (request.isSystemTool) return startShell(request, pipes);
-  const shared = await pipes.borrow(request.uid);
-  if (shared === null) return new Error('no pipe can be created');
-  const { child, error } = await startSh(request, 'ignore', shared.reader);
-  if (child === null) shared.release(true);
+  const output = await pipes.borrow(request.uid);
+  const errors = request.separatesStreams ? await pipes.borrow(request.uid) : undefined;
+  const shared = [output, errors].flatMap((pipe) => pipe ?? []);
+  const { child, error }: Started =
+    output === null || errors === null
+      ? { child: null, error: new Error('no pipe can be created') }
+      : await startSh(request, { input: 'ignore', output: output.reader, errors: errors?.reader });
+  if (child === null) for (const pipe of shared) pipe.release(true);
   return child === null ? error : new ShellProcess(child, undefined, { shared });
 }
 
-function startSh(request: SpawnRequest, input: Stdio, output: Stdio): Promise<Started> {
-  return start(['/bin/sh', '-s'], request, { argv0: shellName, stdio: ['pipe', output, 'pipe', input] });
+function startSh(request: SpawnRequest, { input, output, errors = 'ignore' }: ProgramEnds): Promise<Started> {
+  const stdio: Stdio[] = ['pipe', output, 'pipe', input, 'ignore', errors];
+  return start(['/bin/sh', '-s'], request, { argv0: shellName, stdio });
 }
 
 /** A file descriptor, or a socket that Node.js creates (`pipe`), or nothing. */
 type Stdio = number | 'pipe' | 'ignore';
+
+interface ProgramEnds {
+  readonly input: Stdio;
+  readonly output: Stdio;
+  /** Undefined if standard error shares `output`. */
+  readonly errors: Stdio | undefined;
+}
 
 /**
  * Calls `startWith` with the program's ends of real pipes, and adds the agent's ends to its result. A system
@@ -182,22 +194,24 @@ type Stdio = number | 'pipe' | 'ignore';
 async function startWithPipes(
   request: SpawnRequest,
   pipes: PipePool,
-  startWith: (input: Stdio, output: Stdio) => Promise<Started>,
+  startWith: (ends: ProgramEnds) => Promise<Started>,
 ): Promise<Started & { streams: ProgramStreams }> {
   const hasInput = request.input !== undefined;
   const input = hasInput ? await createInputPipe() : null;
   const output = request.isSystemTool ? null : await pipes.take(request.uid);
-  const started = await startWith(
-    input?.descriptor ?? (hasInput ? 'pipe' : 'ignore'),
-    output?.descriptor ?? 'pipe',
-  );
-  for (const pipe of [input, output]) if (pipe !== null) closeSync(pipe.descriptor);
+  const errors = request.separatesStreams ? await pipes.take(request.uid) : null;
+  const started = await startWith({
+    input: input?.descriptor ?? (hasInput ? 'pipe' : 'ignore'),
+    output: output?.descriptor ?? 'pipe',
+    errors: errors?.descriptor ?? (request.separatesStreams ? 'pipe' : undefined),
+  });
+  for (const pipe of [input, output, errors]) if (pipe !== null) closeSync(pipe.descriptor);
   if (started.child === null) {
     input?.stream.destroy();
-    // After its end, the pipe is used again.
-    output?.stream.resume();
+    // After its end, a pipe is used again.
+    for (const pipe of [output, errors]) pipe?.stream.resume();
   }
-  return { ...started, streams: { input: input?.stream, output: output?.stream } };
+  return { ...started, streams: { input: input?.stream, output: output?.stream, errors: errors?.stream } };
 }
 
 /** Starts a process in a new session. Resolves with the reason if the process could not be started. */

@@ -197,7 +197,8 @@ test('the next script does not inherit a non-blocking output', async () => {
 test('a shell is not used again if a script has passed its output to an older process', async () => {
   const older = spawn('/bin/sh', ['-c', 'read -r pid; exec 3>/proc/$pid/fd/1; kill -USR1 $pid; read -r _']);
   onTestFinished(() => void older.kill());
-  const code = `trap 'exit 0' USR1; echo $PPID; echo $$ >&3; while :; do sleep 0.01; done`;
+  // Without the subshell, the older process could open descriptor 1 while that still leads to the file.
+  const code = `trap 'exit 0' USR1; echo $PPID; (echo $$ >&3); while :; do sleep 0.01; done`;
   const pidFile = join(mkdtempSync(join(tmpdir(), 'shell-')), 'pid');
   onTestFinished(() => rmSync(dirname(pidFile), { recursive: true }));
   const result = sharedShells().sh(`exec 3>${pidFile}; ${code}`);

@@ -48,6 +48,16 @@ describe.each([
       }
     });
 
+    test('can have a pipe of its own for stderr, also in later runs', async () => {
+      const script = 'set -e; echo a >&2; echo b; echo c >/dev/stderr; echo d >/dev/stdout; exit 1';
+      for (const separatesStreams of [true, true, false, true]) {
+        const { output, stdout, ...result } = await sh(script, { ...more, separatesStreams });
+        expect(result).toMatchObject({ exitCode: 1, outputBytes: 8, leftProcesses: false });
+        expect(textOf(output).split('\n').toSorted()).toEqual(['', 'a', 'b', 'c', 'd']);
+        expect(stdout && textOf(stdout)).toBe(separatesStreams ? 'b\nd\n' : undefined);
+      }
+    });
+
     test('can open /dev/stdin after all input was written', async () => {
       const { output } = await sh('sleep 0.05; cat /dev/stdin >/dev/stderr', { ...more, input: 'event' });
       expect(textOf(output)).toBe('event');
