@@ -315,7 +315,7 @@ test('the leader connects only to targets outside that it may check', async () =
 test('until an upgrade is finalized, only the text has the verdict, and it is written once', async () => {
   const { run, cut, histories } = await checked(sites('shop', 'blog'));
   const { state } = run.fsm.fsm;
-  state.formerRules = new Map(level9.formerRules);
+  Object.assign(state, { formerRules: new Map(level9.formerRules) });
   await cut(60);
   const row = state.catalog.check('shop', 'port');
   await cut(60);
