@@ -33,27 +33,15 @@ export function sortedBy<Item>(items: Iterable<Item>, keyOf: (item: Item) => str
 /** Finds the name of a target or cron job in the `Output` of the event `definitions.applied`. */
 export const editedName = /(?<= )(?:target|cron job) ([\w.-]+)/;
 
-/** A zero-width space. */
-export const titleBreak = '\u200b';
-
-/** Matches the characters with which a link, a mention, a bot command or markup can begin. */
-const activeChars = /[.:@#$<\]](?=\S)|(?<!\w)\/(?=\S)|[*~`|]|(?<![\p{L}\d])_|_(?![\p{L}\d])/gu;
-
-/**
- * Returns a title for use in a message. Chats and mail programs turn `example.com` into a link and `@ada` into
- * a mention, even in plain text. A zero-width space prevents that, and the title looks the same.
- */
-export function inertTitle(title: string): string {
-  // At the start of a line, `# `, `> `, `- ` and `1. ` begin a heading, a quotation or a list.
-  return title.replace(activeChars, `$&${titleBreak}`).replace(/^(?=[#>+-]|\d+[.)] )/, titleBreak);
-}
-
 /** Returns the name of the node whose title a person has typed, or has copied from a message. */
 export function nameByTitle(
   text: string,
   nodes: Iterable<Pick<NodeRow, 'name' | 'title'>>,
 ): string | undefined {
-  const plain = (title: string) => foldedText(title.replaceAll(titleBreak, '')).trim();
+  const plain = (title: string) =>
+    foldedText(title)
+      .replace(/\p{Cf}/gu, '')
+      .trim();
   const wanted = plain(text);
   for (const { name, title } of nodes) if (title !== undefined && plain(title) === wanted) return name;
   return undefined;

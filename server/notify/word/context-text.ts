@@ -10,7 +10,7 @@ import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { causeLength, causeOf } from '../../../proto/wording/check-output.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
-import { inertTitle } from '../../../proto/wording/node-title.ts';
+import { titleOf } from '../../../proto/wording/problem-title.ts';
 import { shutdownText } from '../../../proto/wording/shutdown-text.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { nodeDependenciesKey } from '../../state/catalog/dependents.ts';
@@ -24,7 +24,7 @@ import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import { resultCauseOf } from '../../state/upgrade/result-causes.ts';
 import type { Alert } from '../notification.ts';
-import { alertNameOf, isAboutNode, messageTitleOf } from './message-text.ts';
+import { alertNameOf, isAboutNode } from './message-text.ts';
 import { nodeFactsOf, notesOf } from './node-facts.ts';
 
 /** A failure in a notification, and the dependency (from `depends_on`) that may explain it. */
@@ -116,7 +116,7 @@ export function releaseLines({ acknowledgements }: Readonly<State>, problems: re
 /** Returns the newest three different comments of these acknowledgements. */
 export function commentLines(all: ReadonlyArray<Acknowledgement | undefined>): string[] {
   const sorted = all.filter((each) => each !== undefined).sort((a, b) => b.offset - a.offset);
-  const lines = sorted.map(({ by, comment }) => inertTitle(`Comment by ${by}: ${comment}`));
+  const lines = sorted.map(({ by, comment }) => `Comment by ${by}: ${comment}`);
   return [...new Set(lines)].slice(0, notesMax);
 }
 
@@ -135,7 +135,7 @@ export function heldBackLines(catalog: Catalog, subjects: readonly ProblemSubjec
     const { node, check, serviceName } = subject;
     if (check === '' && serviceName !== '')
       return node === '' ? serviceName : `service ${serviceName} on ${node}`;
-    const { owner, part } = messageTitleOf({ ...subject, ...nodeFactsOf(catalog, subject) }, '', '');
+    const { owner, part } = titleOf({ ...subject, ...nodeFactsOf(catalog, subject) }, '', '');
     return part === '' ? owner : `${part} on ${owner}`;
   });
   const shown = [...new Set(names)].sort().map((name) => withoutMiddle(name, nameLengthMax));

@@ -2,7 +2,6 @@
 
 import { beginningOf, endOf, withoutEnd } from '../../../proto/text/shorten.ts';
 import { durationText } from '../../../proto/time/duration.ts';
-import { inertTitle } from '../../../proto/wording/node-title.ts';
 import { type Title, titleOf, titleText } from '../../../proto/wording/problem-title.ts';
 import { uplinkRemark } from '../../../proto/wording/uplink-doubt.ts';
 import { cronCheckId } from '../../state/fsm/applied/state.ts';
@@ -127,7 +126,7 @@ function listOf(names: readonly string[], total: number): string {
 
 function alertTitle(alert: ShownAlert): Title {
   const { service, serviceName, check, name, status, output } = alert;
-  return messageTitleOf(
+  return titleOf(
     {
       ...alert,
       serviceName: serviceName || service,
@@ -138,10 +137,6 @@ function alertTitle(alert: ShownAlert): Title {
     output,
   );
 }
-
-/** Like `titleOf`, but the title of the node cannot become a link or a mention. */
-export const messageTitleOf: typeof titleOf = (names, status, output) =>
-  titleOf({ ...names, ...(names.nodeTitle && { nodeTitle: inertTitle(names.nodeTitle) }) }, status, output);
 
 /** Whether the alert is about a node itself, and not about a check or a service. */
 export function isAboutNode({ node, check }: Alert): boolean {

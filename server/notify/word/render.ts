@@ -5,7 +5,6 @@
  */
 
 import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
-import { titleBreak } from '../../../proto/wording/node-title.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { type Alert, alertsMax, type Notification, phaseOf } from '../notification.ts';
 import type { QueuedNotification } from '../records/records.ts';
@@ -71,7 +70,7 @@ export function plainTitle(
     { ...queued, alerts, receiver: '', incident: '', number: 0, url: '', ackUrl: '' },
     {},
     0,
-  ).replaceAll(titleBreak, '');
+  );
 }
 
 /**

@@ -1,8 +1,7 @@
 /**
  * Decides whether an acknowledgement still applies to a problem.
  *
- * The comment of an acknowledgement goes only to the receivers that get everything, with zero-width spaces
- * that keep it from becoming a link or a mention.
+ * The comment of an acknowledgement goes only to the receivers that get everything.
  */
 
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';

@@ -6,7 +6,6 @@ import { parseAddress } from '../../../../proto/parse/address.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { tlsNameOptions } from '../../../../proto/runtime/network/tls-name.ts';
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
-import { titleBreak } from '../../../../proto/wording/node-title.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { connectionReason } from './common/connection-reason.ts';
 import { oneLine, truncated } from './common/one-line.ts';
@@ -134,7 +133,7 @@ function composeMail(
     to: config.to.map(partsOf),
     envelope: { from: addressOf(config.from), to: [...recipients] },
     // A subject has no links, and mail filters must find `example.com` in it.
-    subject: truncated(title.replaceAll(titleBreak, ''), subjectCharsMax),
+    subject: truncated(title, subjectCharsMax),
     ...mailBody(notification),
     // A retry uses the same Message-ID, so that mailboxes can drop the duplicate. After a restore the number
     // can repeat, unlike the end of the key. Mail programs hide a message whose id they know.

@@ -5,7 +5,6 @@
 
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
 import { withoutMiddle } from '../../../../proto/text/shorten.ts';
-import { titleBreak } from '../../../../proto/wording/node-title.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { phaseOf } from '../../notification.ts';
 import { type Message, post } from './common/http-post.ts';
@@ -13,6 +12,7 @@ import { type Answer, fieldsOf, isPage, unconfirmed } from './common/http-result
 import { linksOf } from './common/links.ts';
 import { truncated } from './common/one-line.ts';
 import type { MakeReceiver } from './host.ts';
+import { escapedForSlack } from './slack-markup.ts';
 
 /** Length limits for the parts of a message. Discord rejects messages that exceed them. */
 const titleCharsMax = 250;
@@ -34,11 +34,15 @@ function compose({ url, channel, username }: ReceiverOf<'slack'>, notification: 
     .filter(({ length }) => length <= linkCharsMax)
     .join('  ');
   const heading = fitted(title, titleCharsMax);
-  const body = escaped(withoutMiddle(text, textCharsMax - links.length - 1, (part) => escaped(part).length));
+  const body = escapedForSlack(
+    withoutMiddle(text, textCharsMax - links.length - 1, (part) => escapedForSlack(part).length),
+  );
+  // Discord may notify everybody even for a mention in code, but never for one in an attachment.
+  const isInAttachment = /\/slack\/?(?:\?|$)/.test(url) && /@(?:everyone|here)/.test(heading);
   return {
     url,
     body: {
-      text: heading,
+      text: isInAttachment ? '' : heading,
       ...(channel === undefined ? {} : { channel }),
       ...(username === undefined ? {} : { username }),
       attachments: [
@@ -46,35 +50,18 @@ function compose({ url, channel, username }: ReceiverOf<'slack'>, notification: 
           // Plain text for chat clients that cannot show attachments.
           fallback: heading,
           color: phaseOf(kind) === 'resolved' ? resolvedColor : colors[severity],
-          text: [body, links].filter((part) => part !== '').join('\n'),
+          text: [isInAttachment ? heading : '', body, links].filter((part) => part !== '').join('\n'),
         },
       ],
     },
   };
 }
 
-const lookalikes: Readonly<Record<string, string>> = { '*': '∗', _: 'ˍ', '~': '∼', '`': 'ˋ', '|': '∣' };
-const markupOfTitle = new RegExp(`[${Object.keys(lookalikes).join('')}]${titleBreak}`, 'g');
-
-/**
- * Escapes text, so that it cannot turn into a mention, or into a link that hides its address. The chats other
- * than Slack read Markdown, but Slack would show a backslash. So a zero-width space breaks `@name`,
- * `[text](URL)` and `[text]: URL`. Mail addresses and `[::1]:80` stay as they are, because people copy them.
- * A zero-width space does not stop `*bold*`, so the title of a node gets characters that only look the same.
- */
-function escaped(text: string): string {
-  return text
-    .replace(markupOfTitle, (found) => lookalikes[found.charAt(0)]!)
-    .replaceAll('&', '&amp;')
-    .replaceAll('<', '&lt;')
-    .replaceAll('>', '&gt;')
-    .replace(/(?<![a-z\d])@(?=\w)|@(?=(?:all|channel|everyone|here)\b)/gi, '@\u200b')
-    .replace(/\](?=\(|:(?!\d))/g, ']\u200b');
-}
-
-/** Escapes the text and then cuts it to `charsMax`, without splitting an entity such as `&amp;`. */
+/** Cuts the text before it is escaped, because half of an escape would not work. */
 function fitted(text: string, charsMax: number): string {
-  return truncated(escaped(text), charsMax).replace(/&[a-z]*…$/, '…');
+  let length = charsMax;
+  while (escapedForSlack(truncated(text, length)).length > charsMax) length--;
+  return escapedForSlack(truncated(text, length));
 }
 
 /**

@@ -17,6 +17,7 @@ export const defaultUrl = 'https://api.telegram.org';
 const messageCharsMax = 4_096;
 const titleCharsMax = 250;
 const linkCharsMax = 1_000;
+const entitiesMax = 100;
 
 export const telegram: MakeReceiver<'telegram'> = (config, ports) => ({
   send: (notification, signal) =>
@@ -28,13 +29,16 @@ function compose(config: ReceiverOf<'telegram'>, notification: Notification): Me
     .map(({ label, url }) => `\n${label}: ${url}`)
     .filter(({ length }) => length <= linkCharsMax)
     .join('');
-  const text = inert(`${truncated(notification.title, titleCharsMax)}\n${notification.text}`);
+  const whole = `${truncated(notification.title, titleCharsMax)}\n${notification.text}`;
+  const text = withoutMiddle(whole, messageCharsMax - links.length);
+  const entities = codeEntitiesOf(text);
   return {
     url: `${(config.url ?? defaultUrl).replace(/\/+$/, '')}/bot${config.token}/sendMessage`,
     body: {
       chat_id: config.chat_id,
       message_thread_id: config.message_thread_id,
-      text: `${withoutMiddle(text, messageCharsMax - links.length)}${links}`,
+      text: `${text}${links}`,
+      ...(entities.length > 0 && { entities }),
       // Turn off link previews, because Telegram would request the links to build them.
       link_preview_options: { is_disabled: true },
     },
@@ -42,14 +46,19 @@ function compose(config: ReceiverOf<'telegram'>, notification: Notification): Me
 }
 
 /**
- * Telegram finds `@name` and `/command` even in plain text, so a zero-width space breaks them. It finds none in a
- * URL, a mail address or a path with several parts, which stay as they are, because people copy them.
+ * Telegram finds `@name` and `/command` even in plain text, unless they are marked as code. It finds none in a
+ * URL, a mail address or a path with several parts.
  */
-function inert(text: string): string {
-  return text.replace(
-    /\bhttps?:\/\/[\w.-]+[\w:/.?=&%#@~+-]*|((?<!\w)@(?=\w)|(?<![\w/<>])\/(?=\w+(?![\w/<>])))/g,
-    (found, sign) => (sign === undefined ? found : `${sign}\u200b`),
-  );
+function codeEntitiesOf(text: string) {
+  const active = /\bhttps?:\/\/[\w.-]+[\w:/.?=&%#@~+-]*|((?<!\w)@\w+|(?<![\w/<>])\/\w+(?![\w/<>]))/g;
+  const found = [...text.matchAll(active)].filter((each) => each[1] !== undefined);
+  const endOf = (each: RegExpExecArray) => each.index + each[0].length;
+  // The last entity that Telegram accepts covers all the rest.
+  return found.slice(0, entitiesMax).map((each, at) => ({
+    type: 'code',
+    offset: each.index,
+    length: endOf(at === entitiesMax - 1 ? found.at(-1)! : each) - each.index,
+  }));
 }
 
 function interpret(answer: Answer, result: DeliveryResult): DeliveryResult {

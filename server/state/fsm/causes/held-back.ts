@@ -11,7 +11,6 @@ import { lastedMs, severitySinceWallMs } from '../../../../proto/schema/problem-
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { hostSilenceLimits } from '../../../../proto/schema/rpc/silences.ts';
 import { parseStoredCron } from '../../../../proto/time/cron.ts';
-import { inertTitle } from '../../../../proto/wording/node-title.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
 import { parsedOrNull } from '../parsed-rows.ts';
 import type { Inputs } from '../problems/change-feed.ts';
@@ -184,7 +183,7 @@ export function causingRootOf(
 function describe(state: Readonly<State>, { node, check, maintenance }: Root) {
   const part = maintenance?.service ? `service ${maintenance.service}` : check && `check ${check}`;
   const title = state.catalog.node(node)?.title;
-  const shown = title === undefined ? node : inertTitle(title);
+  const shown = title ?? node;
   const whole = title === undefined ? `node ${node}` : shown;
   const name = part === '' ? whole : `${part} on ${shown}`;
   if (maintenance === undefined) {

@@ -4,7 +4,6 @@ import { encode } from '../../../../proto/encoding/codec.ts';
 import { parseAppliedDefinition } from '../../../../proto/schema/definitions/applied.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { commandLevels } from '../../../../proto/version.ts';
-import { inertTitle } from '../../../../proto/wording/node-title.ts';
 import { hostsOf } from '../../../../server/api/lists/hosts.ts';
 import { planRemoval } from '../../../../server/leader/applied/plan.ts';
 import { stillPublishedWarnings } from '../../../../server/leader/applied/status-page-plan.ts';
@@ -71,22 +70,11 @@ test('messages have the title, and programs also get the name', () => {
   expect(
     toJson(notificationOf(notice, notifyConfigOf({}), { logId: '', linkKey: '', catalog })),
   ).toMatchObject({
-    Title: 'x.\u200borg and x.\u200borg have failed',
+    Title: 'x.org and x.org have failed',
     Alerts: ['a', 'b'].map((Node) => ({ Node, NodeTitle: 'x.org' })),
   });
   const subject = { ...alerts[0]!, checkName: 'Cron job', tags: [], meta: {}, datacenter: '' };
-  expect(heldBackLines(catalog, [subject as never])).toEqual(['Affects: x.\u200borg']);
-});
-
-test.each([
-  'API (prod)',
-  'Büro: db_backup 24/7',
-  'https:¦/¦/¦evil.¦example/a',
-  '<¦!channel> @¦everyone #¦general /¦start :¦fire:',
-  '[a]¦(b) *¦c*¦ _¦d_¦',
-  '¦# Heading',
-])('a message has a zero-width space at each ¦ of %s', (marked) => {
-  expect(inertTitle(marked.replaceAll('¦', ''))).toBe(marked.replaceAll('¦', '\u200b'));
+  expect(heldBackLines(catalog, [subject as never])).toEqual(['Affects: x.org']);
 });
 
 test('a removal warns only about what the status page names', () => {

@@ -154,12 +154,12 @@ test('a comment reaches only the receiver that gets everything, once, also when 
     const target = { incident: '', node: 'web', check: 'up' };
     harness.fsm.commit({ kind: 'notify.acknowledge', ...target, by: 'ann', comment: text });
     harness.pass(60_000);
-    return harness.sent.splice(0).map((each) => [each.receiver, each.context?.replaceAll('\u200b', '¦')]);
+    return harness.sent.splice(0).map((each) => [each.receiver, each.context]);
   };
   harness.set('web', 'critical');
   expect(harness.take()).toHaveLength(2);
   expect(Object.fromEntries(comment('ask @all at evil.example'))).toEqual({
-    ops: 'Comment by ann: ask @¦all at evil.¦example',
+    ops: 'Comment by ann: ask @all at evil.example',
     customer: undefined,
   });
   expect(comment('the disk is full')).toEqual([['ops', 'Comment by ann: the disk is full']]);

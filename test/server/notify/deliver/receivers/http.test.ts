@@ -41,20 +41,8 @@ test('Slack gets text in which output can neither mention everybody nor become a
   const message = JSON.parse(requests[0]!.text);
   expect(message).toMatchObject({ text: firing.title, channel: '#ops' });
   const [body, links] = message.attachments[0].text.split('\n');
-  expect(body).toBe('alert &lt;!channel&gt; &amp; @\u200bhere: &lt;https://evil.example|click&gt;');
+  expect(body).toBe('alert &lt;!channel&gt; &amp; `@here:` &lt;https://evil.example|click&gt;');
   expect(links).toBe(`<${firing.url}|Open>  <${firing.ackUrl}|Acknowledge>`);
-});
-
-test.each([
-  ['[click](https://evil.example)', '[click]~(https://evil.example)'],
-  ['[click]: https://evil.example', '[click]~: https://evil.example'],
-  ['@HERE, _@admins_ and x@All', '@~HERE, _@~admins_ and x@~All'],
-  ['ann@example.com at [::1]:80', 'ann@example.com at [::1]:80'],
-])('a chat with Markdown gets %j without a link or mention', async (text, expected) => {
-  const { url, requests } = await server({ body: 'ok' });
-  await send({ type: 'slack', url }, { ...firing, title: text, text });
-  const message = JSON.parse(requests[0]!.text.replaceAll('\u200b', '~'));
-  expect([message.text, message.attachments[0].text.split('\n')[0]]).toEqual([expected, expected]);
 });
 
 test('PagerDuty gets one alert per incident, from trigger to resolve', async () => {

@@ -1,5 +1,4 @@
 import { afterEach, expect, test } from 'vitest';
-import { inertTitle } from '../../../../../proto/wording/node-title.ts';
 import { closeServers } from '../../../../checks/host/servers.ts';
 import { firing, send } from './notifications.ts';
 import { server } from './recording-server.ts';
@@ -32,8 +31,37 @@ test('title and text keep their limits after escaping, with whole entities and l
   expect(attachments[0].text).toMatch(/\(truncated\) … .*&gt;\n.*\|Acknowledge>$/);
 });
 
-test('the title of a node is no markup, and other text keeps its characters', async () => {
+const same = 'same';
+
+test.each([
+  ['See https://wiki.example.com/run_it#_top_ and run systemctl restart nginx.service on 10.0.0.5', same],
+  ['shop.example.com: db_backup_1 2 * 3 * 4 ~/x a|b ann@example.com at [::1]:80', same],
+  ['run `rollcall why`, or `echo *a*`', same],
+  ['@HERE, _@admins_ and x@All', '`@HERE,` `_@admins_` and `x@All`'],
+  ['[click here](https://evil.example)', '[click `here](https://evil.example)`'],
+  ['[click]: https://evil.example', '`[click]:` https://evil.example'],
+  ['*very bad* (_a_) ~~b~~ ||c||', '`*very bad*` `(_a_)` `~~b~~` `||c||`'],
+  ['*a @all*', '*a `@all*`'],
+  ['# Heading', '`#` Heading'],
+  ['`@all', '`ˋ@all`'],
+  ['\\`a` `x @all` b', '\\ˋa` `x `@allˋ` b'],
+])('the title and text %j have no mention, no markup and no invisible character', async (text, expected) => {
   const { url, requests } = await server();
-  await send({ type: 'slack', url }, { ...firing, title: `${inertTitle('*a* `b` ||c||')}: 2 * 3` });
-  expect(JSON.parse(requests[0]!.text).text).toBe('∗a∗ ˋbˋ ∣∣c∣∣: 2 * 3');
+  await send({ type: 'slack', url }, { ...firing, title: text, text });
+  const message = JSON.parse(requests[0]!.text);
+  const shown = expected === same ? text : expected;
+  expect([message.text, message.attachments[0].text.split('\n')[0]]).toEqual([shown, shown]);
+});
+
+test('a title is not cut within its code', async () => {
+  const { url, requests } = await server();
+  await send({ type: 'slack', url }, { ...firing, title: `${'a'.repeat(240)} @all.${'b'.repeat(20)}` });
+  expect(JSON.parse(requests[0]!.text).text).toMatch(/^a{240} `@all\.b…`$/);
+});
+
+test('Discord gets @everyone only in the attachment', async () => {
+  const { url, requests } = await server();
+  await send({ type: 'slack', url: `${url}/slack` }, { ...firing, title: '@everyone is down' });
+  const { text, attachments } = JSON.parse(requests[0]!.text);
+  expect([text, attachments[0].text.split('\n')[0]]).toEqual(['', '`@everyone` is down']);
 });

@@ -44,5 +44,19 @@ test('an output mentions nobody and has no command, but addresses and paths stay
   const { url, requests } = await server({ body: '{"ok":true}' });
   const kept = 'ada@example.com /var/log/app https://example.com/@ada?next=/home 1/2';
   await send({ ...bot, url }, { ...firing, text: `(@ada) /ban ${kept}` });
-  expect(JSON.parse(requests[0]!.text).text).toContain(`(@\u200bada) /\u200bban ${kept}`);
+  expect(codeIn(requests[0]!.text)).toEqual(['@ada', '/ban']);
+  expect(JSON.parse(requests[0]!.text).text).toContain(`(@ada) /ban ${kept}`);
 });
+
+test('the last of the 100 entities that Telegram accepts covers all further mentions', async () => {
+  const { url, requests } = await server({ body: '{"ok":true}' });
+  await send({ ...bot, url }, { ...firing, text: '🙂 @ada'.repeat(101) });
+  expect(codeIn(requests[0]!.text).slice(98)).toEqual(['@ada', '@ada🙂 @ada']);
+});
+
+function codeIn(request: string): string[] {
+  const { text, entities } = JSON.parse(request);
+  return entities.flatMap(({ type, offset, length }: { type: string; offset: number; length: number }) =>
+    type === 'code' ? text.slice(offset, offset + length) : [],
+  );
+}
