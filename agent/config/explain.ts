@@ -1,6 +1,7 @@
 /** The merged configuration, value by value, with the source of each value. */
 import { hideUrlPasswords } from '../../proto/secrets/redact.ts';
-import { hidden, hideInSetting } from '../../proto/secrets/shown.ts';
+import { hidden } from '../../proto/secrets/secrecy.ts';
+import { hideInSetting } from '../../proto/secrets/shown.ts';
 import type { FileKey } from './setting.ts';
 import { allKeys } from './settings/index.ts';
 import {
@@ -52,16 +53,25 @@ function topOf(key: string): string {
   return key.split(/[.[]/, 1)[0]!;
 }
 
-function rows(located: SourceNode, path: Path, secret: FileKey['secret']): Explained[] {
+/** `previous` is the item before this one in a list. */
+function rows(
+  located: SourceNode,
+  path: Path,
+  secret: FileKey['secret'],
+  previous?: SourceNode,
+): Explained[] {
   switch (located.kind) {
     case 'scalar': {
       const hide = located.secrets !== undefined || (secret === 'all' && located.value !== null);
-      const shown = typeof located.value === 'string' ? withoutSecrets(located.value, path) : located.value;
-      const value = hide ? hidden : shown;
+      const text = String(located.value);
+      const shown = withoutSecrets(text, path, previous?.kind === 'scalar' ? String(previous.value) : '');
+      const value = hide ? hidden : shown === text || located.value === null ? located.value : shown;
       return [{ key: formatPath(path), value, from: formatPlace(located.at) }];
     }
     case 'list':
-      return located.items.flatMap((item, index) => rows(item, [...path, index], secret));
+      return located.items.flatMap((item, index) =>
+        rows(item, [...path, index], secret, located.items[index - 1]),
+      );
     case 'map': {
       const given = [...located.entries].map(([key, { value }]) => ({
         key,
@@ -89,17 +99,17 @@ function markOf(path: Path, outer: FileKey['secret']): FileKey['secret'] {
  * Hides what may be a secret in a check or watch, and passwords in other URLs. In the URLs of notification receivers it hides the whole path, which often
  * contains a token. In a URL of Apprise, even the host can be a token.
  */
-function withoutSecrets(text: string, [top, ...path]: Path): string {
+function withoutSecrets(text: string, [top, ...path]: Path, previous: string): string {
   if (top === 'notify' && /^urls?$/.test(String(path.findLast((step) => typeof step === 'string')))) {
     if (!/^https?:/i.test(text)) return hidden;
     return text.replace(/^(https?:\/\/)(?:[^/]*@)?([^/]*)\/.+$/i, `$1$2/${hidden}`);
   }
   const [key = '', parent = ''] = path.filter((step) => typeof step === 'string').reverse();
   if (!['checks', 'services', 'watches'].includes(String(top))) return hideUrlPasswords(text);
-  if (/^(?:header|env)$/i.test(parent)) return Object(hideInSetting(parent, { [key]: text }, 'author'))[key];
-  if (/args$/i.test(key) && path.at(-1) !== 0) return Object(hideInSetting(key, ['', text], 'author'))[1];
+  if (/^(?:header|env)$/i.test(parent)) return Object(hideInSetting(parent, { [key]: text }))[key];
+  if (/args$/i.test(key) && path.at(-1) !== 0) return Object(hideInSetting(key, ['', previous, text]))[2];
   return hideUrlPasswords(
-    String(hideInSetting(parent === 'http_handler_config' && key === 'path' ? 'http' : key, text, 'author')),
+    String(hideInSetting(parent === 'http_handler_config' && key === 'path' ? 'http' : key, text)),
   );
 }
 

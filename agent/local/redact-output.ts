@@ -5,15 +5,11 @@
 
 import { cutLine } from '../../checks/output-buffer.ts';
 import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
-import type { CheckSpec } from '../../proto/schema/definitions.ts';
+import type { CheckSpec, SpecOf } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/secrets/redact.ts';
-import {
-  credentialsIn,
-  credentialsInArgs,
-  hostInPassword,
-  possibleSecretsIn,
-} from '../../proto/secrets/secrets.ts';
-import { secretsInUrl } from '../../proto/secrets/shown.ts';
+import { hidden } from '../../proto/secrets/secrecy.ts';
+import { credentialsIn, hostInPassword, secretsInCheck } from '../../proto/secrets/secrets.ts';
+import { hideInSetting } from '../../proto/secrets/shown.ts';
 
 /**
  * Wraps the check types so that secrets are removed from their output. `secrets` is called on every run,
@@ -82,14 +78,25 @@ class Redactors {
 function credentialsOf(spec: CheckSpec): string[] {
   return [
     ...(spec.applied?.secrets ?? []),
-    ...('url' in spec ? credentialsIn([['url', spec.url], ['proxy', spec.proxy], ...spec.headers]) : []),
-    ...('url' in spec ? [...hostInPassword(spec.url), ...secretsInUrl(spec.url)] : []),
-    ...('url' in spec ? possibleSecretsIn(spec.url, spec.headers, spec.body) : []),
+    ...('url' in spec ? secretsOfRequest(spec) : []),
     ...('credentials' in spec ? credentialsIn(Object.entries(spec.credentials)) : []),
-    ...('env' in spec ? credentialsIn(Object.entries(spec.env)) : []),
-    ...('args' in spec ? credentialsInArgs(spec.args) : []),
-    ...('args' in spec
-      ? (spec.args.join(' ').match(/https?:\/\/[^\s"']+/g) ?? []).flatMap(secretsInUrl)
-      : []),
+    ...('env' in spec ? secretsInCheck({ env: spec.env }) : []),
+    ...('args' in spec ? secretsInCheck({ args: spec.args }) : []),
+  ];
+}
+
+function secretsOfRequest({ url, proxy, headers, body }: SpecOf<'http'>): string[] {
+  // A body of unknown form may be a password. A short one would occur by chance in a response.
+  const isBodyOpaque = body.length >= 8 && hideInSetting('body', body) === hidden;
+  // The output must still say which host has failed.
+  const origin = URL.parse(url)?.origin ?? '';
+  const inUrl = secretsInCheck({ http: url }).filter((secret) => !origin.includes(secret.toLowerCase()));
+  return [
+    ...inUrl,
+    ...hostInPassword(url),
+    ...credentialsIn(Object.entries({ url, proxy })),
+    ...headers.flatMap(([name, value]) => secretsInCheck({ header: { [name]: value } })),
+    ...secretsInCheck({ body }),
+    ...(isBodyOpaque ? [body] : []),
   ];
 }

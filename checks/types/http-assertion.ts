@@ -36,6 +36,20 @@ export function assertResponse(
 ): Failure[] {
   if (assertion === null) return [];
   const { response, latencyMs, wallMs } = timed;
+  return [
+    ...answerFailures(assertion, response, metrics),
+    ...latencyFailures(assertion, latencyMs),
+    ...certificateFailures(assertion, response, wallMs),
+  ];
+}
+
+/** Returns what is wrong with the status, the headers and the body. */
+export function answerFailures(
+  assertion: HttpAssertion | null,
+  response: HttpResponse,
+  metrics: Metric[] = [],
+): Failure[] {
+  if (assertion === null) return [];
   const { bodyError } = response;
   return [
     ...statusFailures(assertion, response),
@@ -47,8 +61,6 @@ export function assertResponse(
           ...wholeBodyFailures(assertion, response),
           ...jsonFailures(assertion, response, metrics),
         ]),
-    ...latencyFailures(assertion, latencyMs),
-    ...certificateFailures(assertion, response, wallMs),
   ];
 }
 

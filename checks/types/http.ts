@@ -12,12 +12,14 @@ import {
 import type { Clock } from '../../proto/runtime/host.ts';
 import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { hideInUrl } from '../../proto/secrets/shown.ts';
+import type { Redact } from '../../proto/secrets/redact.ts';
+import { hasSecret, hideInUrl } from '../../proto/secrets/shown.ts';
 import { firstBytes } from '../output-buffer.ts';
 import type { Metric } from '../perfdata.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import type { CheckResult, CheckType, RunContext } from './check-type.ts';
 import {
+  answerFailures,
   assertResponse,
   bodyAssertedBytesMax,
   expiryWarnings,
@@ -111,7 +113,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
         return networkFailure(
           error,
           (message) =>
-            `${verb} "${hideInUrl(spec.url, 'anyone')}": ${explain(spec, error, needsAdvice) ?? message}${end}`,
+            `${verb} "${hideInUrl(spec.url)}": ${explain(spec, error, needsAdvice) ?? message}${end}`,
         );
       }
     },
@@ -132,7 +134,7 @@ function staysOnSite({ headers, assertion }: HttpSpec): boolean {
 /** Leaves out the parts of a URL that may hold credentials or a session, such as `?code=…` and `;jsessionid=…`. */
 function shownUrl(url: string, { redact = (text) => text }: RunContext): string {
   const { origin, pathname } = new URL(url);
-  const shown = redact(hideInUrl(origin + pathname.split(';')[0], 'anyone'));
+  const shown = redact(hideInUrl(origin + pathname.split(';')[0]));
   return shown.length > redirectLengthMax ? `${shown.slice(0, redirectLengthMax)}…` : shown;
 }
 
@@ -185,13 +187,14 @@ function headersOf(spec: HttpSpec): HttpRequest['headers'] {
 }
 
 function resultOf(
-  { method, url, assertion, watchesCertificates, allowsIncompleteBody }: HttpSpec,
+  spec: HttpSpec,
   response: HttpResponse,
   latencyMs: number,
   wallMs: number,
   { outputBytesMax, redact = (text) => text }: RunContext,
   route: Route,
 ): CheckResult {
+  const { method, url, assertion, watchesCertificates, allowsIncompleteBody } = spec;
   const { status, statusText, bodyError } = response;
   const timed = { response, latencyMs, wallMs };
   const metrics: Metric[] = [];
@@ -210,12 +213,17 @@ function resultOf(
   // A certificate that is still valid would distract from the cause of an outage.
   if (watchesCertificates && !isCritical)
     failures.push(...expiryWarnings(url, watchesCertificates.except, timed));
-  const kept = bodyText(response, firstBytes(response.body, outputBytesMax));
-  const body = response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
+  // The right answer explains no failure, and every reader of the check would see what only credentials can fetch.
+  const isPrivate =
+    ofStatus === 'passing' &&
+    sendsCredentials(spec, redact) &&
+    (failures.length === 0 || answerFailures(assertion, response).length === 0);
+  const kept = isPrivate ? '' : bodyText(response, firstBytes(response.body, outputBytesMax));
+  const body = !isPrivate && response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
   const end = `${isCritical ? proxyText(route) : ''}${route.redirect && ` (redirected to ${route.redirect})`}`;
   const lines = [
     ...failures.map((failure) => redact(failure.text, /….*/g)),
-    `HTTP ${method.toUpperCase()} ${hideInUrl(url, 'anyone')}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
+    `HTTP ${method.toUpperCase()} ${hideInUrl(url)}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
     ...(bodyError && !failsByBody ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
   return {
@@ -226,6 +234,22 @@ function resultOf(
     ...(metrics.length > 0 && { metrics: metrics.map((each) => ({ ...each, name: redact(each.name) })) }),
     certificateEndWallMs: response.certificate?.validToWallMs,
   };
+}
+
+/** The answer for each check, which is asked at every run. */
+const withCredentials = new WeakMap<HttpSpec, boolean>();
+
+/** Only `redact` recognizes the values that have come from `${file:…}` and `${env:…}`. */
+function sendsCredentials(spec: HttpSpec, redact: Redact): boolean {
+  return withCredentials.getOrInsertComputed(spec, ({ url, headers, body, tls }) => {
+    const sent = [url.replace(/^\w+:\/\/[^/?#]*/, ''), ...headers.map(([, value]) => value), body];
+    return (
+      Boolean(tls?.certFile) ||
+      hasSecret({ http: url, body }) ||
+      headers.some(([name, value]) => hasSecret({ header: { [name]: value } })) ||
+      sent.some((text) => redact(text) !== text)
+    );
+  });
 }
 
 function toResultStatus(httpStatus: number): ResultStatus {

@@ -50,7 +50,7 @@ export function shapeCheck(row: CheckRow, pending: PendingStatus, mayWrite = () 
     ServiceName: row.serviceName,
     ServiceTags: row.serviceTags,
     Type: row.type,
-    Definition: isHidden ? hideInCheck(row.definition, 'anyone') : row.definition,
+    Definition: isHidden ? hideInCheck(row.definition) : row.definition,
     CreateIndex: row.createIndex,
     ModifyIndex: row.modifyIndex,
     RollcallStatus: rollcallStatus(row),

@@ -2,7 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../encoding/type-guards.ts';
 import { redactor } from './redact.ts';
-import { credentialsIn, credentialsInArgs, credentialsInBody } from './secrets.ts';
+import { hidden, references } from './secrecy.ts';
+import { credentialsIn } from './secrets.ts';
+import { hasSecret } from './shown.ts';
 
 /**
  * Stands for a reference. It is what `redactor` puts in place of the password of a URL, so hiding does not
@@ -12,25 +14,25 @@ const masked = '***';
 
 /** Whether a definition has a secret that does not come from `${file:…}` or `${env:…}`. */
 export function hasLiteralSecret(definition: unknown): boolean {
-  const literal = mapTexts(definition, (text) => text.replaceAll(/\$\{(?:env|file):[^}]*\}/g, masked));
+  const checks = Object.entries(Object(definition)).find(([key]) => /^checks$/i.test(key))?.[1] ?? definition;
+  if ([checks].flat().filter(isRecord).some(hasSecret)) return true;
+  // The other keys, such as notes and labels, can hold a credential too.
+  const literal = mapTexts(definition, (text) => text.replaceAll(references, masked));
   return !isDeepStrictEqual(secretHider(literal)(literal), literal);
 }
 
-/** Returns a function that copies a JSON value, and hides the secrets of `definitions` in the copy. */
+/** Returns a function that copies a JSON value, and hides the credentials of `definitions` in the copy. */
 export function secretHider(definitions: unknown): (value: unknown) => unknown {
   const secrets = secretsIn(definitions, '').filter((secret) => secret !== '' && secret !== masked);
   const redact = redactor(secrets);
   // `redact` alone would skip very short secrets.
-  return (value) => mapTexts(value, (text) => (secrets.includes(text) ? '(hidden)' : redact(text)));
+  return (value) => mapTexts(value, (text) => (secrets.includes(text) ? hidden : redact(text)));
 }
 
 function secretsIn(value: unknown, key: string): string[] {
-  if (Array.isArray(value))
-    return key === 'args'
-      ? credentialsInArgs(value.map(String))
-      : value.flatMap((item) => secretsIn(item, key));
+  if (Array.isArray(value)) return value.flatMap((item) => secretsIn(item, key));
   if (isRecord(value)) return Object.entries(value).flatMap(([name, item]) => secretsIn(item, name));
-  return key === 'body' ? credentialsInBody(value) : credentialsIn([[key, value]]);
+  return credentialsIn([[key, value]]);
 }
 
 function mapTexts(value: unknown, map: (text: string) => string): unknown {

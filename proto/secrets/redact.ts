@@ -4,8 +4,8 @@
  */
 import { decodeHTMLStrict } from 'entities/decode';
 import { ownSecretStarts, ownSecrets } from './own-secrets.ts';
+import { hidden } from './secrecy.ts';
 
-const replacement = '(hidden)';
 /** Minimum length of a secret that is hidden. Shorter values would occur by chance in most texts. */
 const secretCharsMin = 4;
 /**
@@ -38,7 +38,9 @@ export function redactor(allSecrets: readonly string[]): Redact {
   const secrets = allSecrets.map((secret) => secret.trim()).filter(({ length }) => length >= secretCharsMin);
   if (secrets.length === 0) return (text) => hideUrlPasswords(hideOwnSecrets(text));
   const forms = new Set(
-    secrets.flatMap((secret) => [secret, decode(secret).text, base64(secret)]).map(foldCase),
+    secrets
+      .flatMap((secret) => [secret, decode(secret).text, base64(secret), quotedForShell(secret)])
+      .map(foldCase),
   );
   const wanted = [...forms].filter(({ length }) => length >= secretCharsMin);
   return (text, cuts) => {
@@ -59,6 +61,11 @@ export function hideOwnSecrets(text: string): string {
 export function hideUrlPasswords(text: string): string {
   if (!text.includes('@')) return text;
   return text.replaceAll(/(:\/\/[^\s/?#:@]*:)(?!\*\*\*@)[^\s/?#]*@(?:[^\s"]*@)?/g, '$1***@');
+}
+
+/** `set -x` prints a value in single quotes, which it closes for each quote in the value. */
+function quotedForShell(text: string): string {
+  return text.replaceAll("'", "'\\''");
 }
 
 function base64(text: string): string {
@@ -161,7 +168,7 @@ function hide(text: string, ranges: readonly Range[]): string {
   let next = 0;
   for (const [start, end] of ranges.toSorted(([a], [b]) => a - b)) {
     if (start === end) continue;
-    if (start >= next) result += `${text.slice(next, start)}${replacement}`;
+    if (start >= next) result += `${text.slice(next, start)}${hidden}`;
     next = Math.max(next, end);
   }
   return result + text.slice(next);

@@ -1,6 +1,8 @@
-/** Which values in the settings of checks and receivers are secret. `redact.ts` hides them. */
+/** Lists the texts that reveal the secrets of checks and receivers. `redact.ts` hides them in outputs. */
 import { unescape as percentDecode } from 'node:querystring';
-import { hasUnencodedPassword, isPublicHeader, publicHeader, secretName } from './marks.ts';
+import { isPublicHeader, isSecretName, type Place, secrecyOf } from './secrecy.ts';
+import { hideInCheck } from './shown.ts';
+import { hasUnencodedPassword } from './unencoded-password.ts';
 
 /**
  * Matches words that are not treated as secret in a receiver's URL. They are common in such URLs, and also
@@ -15,36 +17,29 @@ const flag = /^(?:true|false|none)$/i;
  */
 const tokenCharsMin = 20;
 
-/**
- * Returns what may be secret in the request of a check, although no name marks it as a secret. Values
- * with fewer than 8 characters would occur by chance in a response. A header that repeats a part of the URL,
- * such as `Origin`, is left out, because the output would otherwise not say which website has failed.
- */
-export function possibleSecretsIn(
-  url: string,
-  headers: ReadonlyArray<readonly [string, string]>,
-  body: string,
-): string[] {
-  const values = headers.flatMap(([name, value]) =>
-    isPublicHeader(name) || url.includes(value) ? [] : [value],
-  );
-  return [...[...values, body].filter(({ length }) => length >= 8), ...credentialsInBody(body)];
+/** Returns the secrets in the settings of a check, such as `http`, `header`, `body`, `args` and `env`. */
+export function secretsInCheck(check: object): string[] {
+  const secrets: string[] = [];
+  hideInCheck(check, (secret, place, name) => secrets.push(...textsOf(secret, place, name)));
+  return secrets;
 }
 
-/**
- * Returns the secrets among headers, variables or settings: values whose name marks them as secret, and
- * credentials inside URLs.
- */
+/** Returns the secrets among settings: values whose name marks them as secret, and credentials inside URLs. */
 export function credentialsIn(pairs: Iterable<readonly [name: string, value: unknown]>): string[] {
   return [...pairs].flatMap(([name, value]) => {
-    if (typeof value !== 'string' || flag.test(value)) return [];
-    if (/authorization$/i.test(name)) return ofAuthorization(value);
-    if (/cookie$/i.test(name)) return value.split(';').map((cookie) => cookie.slice(cookie.indexOf('=') + 1));
-    // These variables of a shell hold folders.
-    if (/^(OLD)?PWD$/.test(name) && value.startsWith('/')) return [];
-    if (secretName.test(name)) return [value.replace(/^(?:Bearer |whsec_)/, '')];
+    if (typeof value !== 'string') return [];
+    if (isSecretName(name))
+      return secrecyOf(value, 'variable', name) === 'secret' ? textsOf(value, 'variable', name) : [];
     return value.includes('://') && URL.canParse(value) ? ofUrl(new URL(value)) : [];
   });
+}
+
+/** Returns the parts of a secret that an answer may repeat by themselves. */
+function textsOf(secret: string, place: Place, name: string): string[] {
+  if (place === 'path') return [secret];
+  if (/authorization$/i.test(name) || /^(?:Basic|Bearer) /.test(secret)) return ofAuthorization(secret);
+  if (/cookie$/i.test(name)) return secret.split(';').map((cookie) => cookie.slice(cookie.indexOf('=') + 1));
+  return [secret.replace(/^whsec_/, '')];
 }
 
 /**
@@ -63,7 +58,7 @@ function ofAuthorization(value: string): string[] {
  * a password counts as a token.
  */
 function ofUrl({ protocol, username, password, searchParams }: URL): string[] {
-  const inQuery = credentialsIn([...searchParams].filter(([name]) => secretName.test(name)));
+  const inQuery = credentialsIn([...searchParams].filter(([name]) => isSecretName(name)));
   if (password === '' && (username === '' || !protocol.startsWith('http'))) return inQuery;
   const basic = Buffer.from(percentDecode(`${username}:${password}`)).toString('base64');
   return [...inQuery, basic, percentDecode(password || username)];
@@ -97,32 +92,25 @@ export function secretsOf(destination: Destination): string[] {
   return [
     // Any part of an Apprise URL can be a token, even the host.
     ...(type === 'apprise' && url ? [url] : []),
-    ...[destination, urls, headers, env].flatMap((values) => credentialsIn(Object.entries(values))),
-    ...credentialsInArgs(args),
+    ...[destination, urls, args, headers, env].flatMap((values) => credentialsIn(Object.entries(values))),
+    ...secretsInCheck({ args, env, header: headers }),
+    // A path of ordinary words, such as a topic of ntfy, is recognized only together with its host.
+    ...[url ?? '', ...urls].flatMap(withoutScheme),
     // Also hide the credentials in the base64 form in which SMTP's AUTH PLAIN sends them.
     ...(password === undefined ? [] : [Buffer.from(`\0${username}\0${password}`).toString('base64')]),
     ...possibleSecretsOf(destination).filter(({ length }) => length >= tokenCharsMin),
   ];
 }
 
-/**
- * Returns the secrets in command-line arguments of the forms `--token=VALUE`, `--token VALUE` and
- * `Authorization: VALUE`, and in URLs.
- */
-export function credentialsInArgs(args: readonly string[]): string[] {
-  return credentialsIn(
-    args.map((arg, index) => {
-      const [, name, value] = /^([\w-]+)(?:=|: )(.*)$/s.exec(arg) ?? [];
-      if (name !== undefined) return [name, value];
-      const previous = args[index - 1] ?? '';
-      return [/^-[\w-]+$/.test(previous) && !/^[-/]/.test(arg) ? previous : '', arg];
-    }),
-  );
+/** Returns nothing for a URL such as `http://alertmanager:9093/api/v2/alerts`, which a check may name too. */
+function withoutScheme(url: string): string[] {
+  const parsed = /^https?:/i.test(url) ? URL.parse(url) : null;
+  return parsed && partsOf(parsed).includes(parsed.pathname) ? [parsed.host + parsed.pathname] : [];
 }
 
 /**
- * Returns the header values and the parts of the URL and body of a notification receiver or of the heartbeat
- * that might be tokens. They might also be ordinary words, so the short ones are hidden only in the responses
+ * Returns the parts of the URL, headers and body of a notification receiver or of the heartbeat that might be
+ * tokens. They might also be ordinary words, so the short ones are hidden only in the responses
  * of that receiver, not in all texts.
  */
 export function possibleSecretsOf({
@@ -136,21 +124,13 @@ export function possibleSecretsOf({
   const allUrls = [url, ...urls, ...args, ...Object.values(env)].filter(
     (text) => /^https?:/i.test(text) && URL.canParse(text),
   );
-  const values = Object.entries(headers).flatMap(([name, value]) => (publicHeader.test(name) ? [] : [value]));
-  return [...allUrls.flatMap((text) => partsOf(new URL(text))), ...values, ...credentialsInBody(body)].filter(
-    (value) => !flag.test(value),
-  );
-}
-
-/**
- * Finds `"token": "VALUE"` and `token=VALUE` in the body of a webhook. A value with a placeholder is not a
- * secret.
- */
-export function credentialsInBody(body: unknown): string[] {
-  const text = typeof body === 'string' ? body : JSON.stringify(body);
-  const pairs = [...text.matchAll(/"([\w-]+)"\s*:\s*"([^"]*)"|(?:^|&)([\w-]+)=([^&]*)/g)];
-  return credentialsIn(pairs.map((pair) => [pair[1] ?? pair[3]!, pair[2] ?? pair[4]])).filter(
-    (value) => !value.includes('${'),
+  const values = [
+    ...Object.entries(headers).flatMap(([name, value]) => (isPublicHeader(name) ? [] : value)),
+    ...secretsInCheck({ body: typeof body === 'string' ? body : JSON.stringify(body) }),
+  ];
+  // A value with a placeholder of the webhook's body is not a secret.
+  return [...allUrls.flatMap((text) => partsOf(new URL(text))), ...values].filter(
+    (value) => !flag.test(value) && !value.includes('${'),
   );
 }
 

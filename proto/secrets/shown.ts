@@ -1,53 +1,59 @@
 /**
- * What may be shown of a URL, and of the settings of a check. No name tells that `/bot123:abc/` or the argument
- * after `-p` is a secret, so only what is known to be harmless is shown.
+ * Takes URLs, bodies, arguments and the other settings of a check apart, and hides each value that `secrecyOf`
+ * does not call public.
  *
- * Values are hidden by their place and form, and never by searching for the secret. Otherwise an editor could
- * write guesses into the notes, and see which of them is hidden.
+ * Values are hidden where they stand, and never by searching for the secret. Otherwise an editor could write
+ * guesses into the notes, and see which of them is hidden.
  */
 import { isRecord } from '../encoding/type-guards.ts';
-import { hasUnencodedPassword, isPublicHeader, secretName } from './marks.ts';
+import { tryParseJson } from '../parse/try-parse-json.ts';
+import { hidden, isSecretName, type Place, pairsIn, references, secrecyOf } from './secrecy.ts';
+import { hasUnencodedPassword } from './unencoded-password.ts';
 
-export const hidden = '(hidden)';
+/** Gets each secret that is found. A doubtful value is hidden too, but is not passed to this function. */
+export type OnSecret = (secret: string, place: Place, name: string) => void;
 
-/**
- * `anyone` reads outputs, events and messages. An `author` may change the check, and has to recognize its page,
- * so also sees a path that consists of ordinary words.
- */
-export type Reader = 'anyone' | 'author';
+/** JSON that is nested more deeply is hidden, so that it cannot exhaust the stack. */
+const jsonDepthMax = 32;
+const webUrl = /^https?:\/\/\S+$/i;
+const form = /^[\w.%[\]-]+=(?!=|$)[^\s&]*(?:&[\w.%[\]-]+=[^\s&]*)*$/;
 
-const references = /\$\{(?:env|file):[^}]*\}/g;
-const commonWords = new Set(
-  `about account actuator admin agent alive all api app apps assets auth blog cart catalog check checkout checks
-  cluster config contact dashboard data database default docs error false favicon feed full graphql health
-  healthcheck healthy healthz heartbeat help home hook hooks html ico index info internal json leader live
-  liveness livez login main manage metrics monitor monitoring news node oauth openid ping portal pricing probe
-  product products public readiness ready readyz rest robots search self server service services shop signin
-  sitemap start startup state static stats status system test text true user users version webhook webhooks
-  welcome`.split(/\s+/),
-);
-/** In a path, what follows such a word is a token, however it looks. */
-const beforeToken = /hook|token|key|secret|pass|push|ping\b|private/i;
-
-function isCommon(text: string): boolean {
-  const words = text.toLowerCase().split(/[-_./]/);
-  const others = words.filter((word) => !commonWords.has(word));
-  return others.join('').length <= 3;
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
 }
 
-/** Generated tokens mix cases or digits into their letters, are long, or cannot be pronounced. */
-function isOrdinary(text: string): boolean {
-  const isWord = (word: string) =>
-    isCommon(word) || (/^(?:[A-Z]?[a-z]{1,12}|20\d\d)$/.test(word) && !/[^aeiouy\d]{5}/i.test(word));
-  const words = text.split(/[-_./]/);
-  return words.every(isWord) && (isCommon(text) || !words.some((word) => /[a-z]\d|\d[a-z]/i.test(word)));
+/** `meaning` is the value without its encoding. */
+function hideValue(value: string, place: Place, name: string, onSecret?: OnSecret, meaning = value): string {
+  const secrecy = secrecyOf(meaning, place, name);
+  if (secrecy === 'public') return value;
+  if (secrecy === 'secret') onSecret?.(value, place, name);
+  else if (onSecret) searchText(meaning, onSecret);
+  // The form of the web page shows such a header as a user and a password.
+  return value.startsWith('Basic ') ? `Basic ${hidden}` : hidden;
 }
 
-/**
- * Returns the URL with its host, and with `(hidden)` for each other part that may be a secret. `onHidden` gets
- * the parts of the path and query, each with the character before it.
- */
-export function hideInUrl(text: string, reader: Reader, onHidden?: (part: string, before: string) => void) {
+/** Finds the secrets within a text of unknown form, such as the command of `sh -c`. */
+function searchText(text: string, onSecret: OnSecret): void {
+  const literal = text.replaceAll(references, hidden);
+  const words = literal.split(/[\s"'<>]+/);
+  for (const url of literal.match(/\b[a-z][a-z\d+]{0,20}:\/\/[^\s"'<>]+/gi) ?? []) hideInUrl(url, onSecret);
+  const values = words.flatMap((word) => (word.includes('://') ? [] : word.replace(/^[\w-]+=(?=[^=])/, '')));
+  const consider = (value: string, place: Place, name: string) => {
+    // A shell replaces `$NAME`, so that is not the secret itself.
+    if (!/^(?:\w+ )?\$/.test(value) && secrecyOf(value, place, name) === 'secret')
+      onSecret(value, place, name);
+  };
+  for (const [name, value] of pairsIn(literal))
+    if (isSecretName(name)) consider(value, name.startsWith('-') ? 'argument' : 'field', name);
+  for (const value of values) consider(value, 'argument', '');
+}
+
+/** Returns the URL with its host, and with `(hidden)` for each other part that is not public. */
+export function hideInUrl(text: string, onSecret?: OnSecret): string {
   // A reference is no secret, and its slashes separate nothing.
   const masked = text.replaceAll(references, (reference) => '\0'.repeat(reference.length));
   const parsed = URL.parse(text);
@@ -56,80 +62,138 @@ export function hideInUrl(text: string, reader: Reader, onHidden?: (part: string
   const [head, scheme = '', user = ''] = (
     isUnencoded ? /^(\w+:\/\/)(.*@)[^/\\?#]*/s : /^([\w+.-]+:\/\/)?([^/\\?#]*@)?[^/\\?#]*/
   ).exec(masked)!;
-  const hasLiteralUser = !/^(?:[\w.-]*:)?\0+@$|^$/.test(user);
-  let shown = hasLiteralUser
-    ? `${scheme}${hidden}${text.slice(scheme.length + user.length - 1, head.length)}`
-    : text.slice(0, head.length);
-  let isInQuery = false;
-  let mayBeOrdinary = reader === 'author';
-  for (const { 1: before, 2: part, index } of masked.slice(head.length).matchAll(/([/\\?#&])([^/\\?#&]*)/g)) {
-    isInQuery ||= before === '?' || before === '#';
-    mayBeOrdinary &&= !isInQuery && !beforeToken.test(part!);
-    const name = (isInQuery && before !== '/' && /^[\w.[\]-]{1,32}=(?!=|$)/.exec(part!)?.[0]) || '';
+  const hostAt = scheme.length + user.length;
+  let shown = text.slice(0, head.length);
+  if (!/^(?:[\w.-]*:)?\0+@$|^$/.test(user)) {
+    // A user name without a password is a token, except in the URL of a database or the like.
+    const login = text.slice(scheme.length, hostAt - 1);
+    const password = /:(.+)/s.exec(login)?.[1] ?? (/^http/i.test(scheme) ? login.replace(/:$/, '') : '');
+    hideValue(password, 'credential', '', onSecret);
+    shown = `${scheme}${hidden}${text.slice(hostAt - 1, head.length)}`;
+  }
+  const queryAt = head.length + masked.slice(head.length).search(/[?#]|$/);
+  let previous = '';
+  for (const { 1: part, index } of masked.slice(head.length, queryAt).matchAll(/[/\\;]([^/\\;]*)/g)) {
     const start = head.length + index + 1;
-    const value = text.slice(start + name.length, start + part!.length);
-    const literal = value.replaceAll(references, '');
-    const isHarmless = mayBeOrdinary ? isOrdinary(literal) : isCommon(literal);
-    const isShown = literal === '' || (isHarmless && !secretName.test(name.slice(0, -1)));
-    if (!isShown && value !== hidden) onHidden?.(value, name === '' ? before! : '=');
-    shown += `${before}${name}${isShown ? value : hidden}`;
+    const segment = text.slice(start, start + part!.length);
+    shown += text[start - 1] + hidePair(segment, 'path', previous, onSecret);
+    previous = segment;
+  }
+  for (const { 1: part, index } of masked.slice(queryAt).matchAll(/[?#&]([^#&]*)/g)) {
+    const start = queryAt + index + 1;
+    shown += text[start - 1] + hidePair(text.slice(start, start + part!.length), 'field', '', onSecret);
   }
   return shown;
 }
 
-/**
- * Returns the texts that reveal the hidden parts of a URL, for when an answer repeats them. A part that looks
- * like a word counts only with its `/` or `=`, so that `/orders` does not hide that word in an error page.
- */
-export function secretsInUrl(url: string): string[] {
-  const secrets: string[] = [];
-  hideInUrl(url, 'anyone', (part, before) => {
-    const isWord = isOrdinary(part) && (before === '/' || part.length < 8);
-    secrets.push(isWord ? before + part : part);
-  });
-  // The output must still say which host has failed.
-  const origin = URL.parse(url)?.origin ?? '';
-  return secrets.filter((secret) => !origin.includes(secret.toLowerCase()));
+/** Hides the value of a percent-encoded `name=value`. Any other text is a value at this place. */
+function hidePair(text: string, place: Place, nameOfPlace: string, onSecret?: OnSecret): string {
+  const [, name = '', value = ''] = /^([\w.%[\]-]{1,64})=(?!=|$)(.*)$/s.exec(text) ?? [];
+  if (name === '' || secrecyOf(decoded(name), 'field') !== 'public')
+    return hideValue(text, place, nameOfPlace, onSecret, decoded(text));
+  return `${name}=${hideValue(value, 'field', decoded(name), onSecret, decoded(value))}`;
 }
 
-/** Copies the keys of a check, in any spelling, with `(hidden)` in place of what may be a secret. */
-export function hideInCheck<Check extends object>(check: Check, reader: Reader): Check {
-  const entries = Object.entries(check).map(([key, value]) => [key, hideInSetting(key, value, reader)]);
+/** Hides a whole value, or only its secret parts if it is a URL or JSON. */
+function hideInValue(text: string, place: Place, name: string, onSecret?: OnSecret, depth = 0): string {
+  if (!isSecretName(name)) {
+    if (webUrl.test(text)) return hideInUrl(text, onSecret);
+    const json = /^\s*[[{]/.test(text) && depth < jsonDepthMax ? tryParseJson(text) : undefined;
+    if (json !== undefined) {
+      let isChanged = false;
+      const shown = hideInJson(json, '', () => (isChanged = true), onSecret, depth);
+      return isChanged ? JSON.stringify(shown) : text;
+    }
+  }
+  return hideValue(text, place, name, onSecret);
+}
+
+function hideInJson(
+  value: unknown,
+  name: string,
+  onChange: () => void,
+  onSecret: OnSecret | undefined,
+  depth: number,
+): unknown {
+  if (value === null || typeof value === 'boolean') return value;
+  if (typeof value !== 'object') {
+    const shown = hideInValue(String(value), 'field', name, onSecret, depth + 1);
+    if (shown === String(value)) return value;
+    onChange();
+    return shown;
+  }
+  const keys = Array.isArray(value) ? [] : Object.keys(value);
+  if (depth >= jsonDepthMax || keys.some((key) => hideValue(key, 'field', '', onSecret) !== key)) {
+    onChange();
+    return hidden;
+  }
+  // All that is within `"auth": {…}` belongs to that name.
+  const inner = (item: unknown, key: string) => hideInJson(item, key, onChange, onSecret, depth + 1);
+  return Array.isArray(value)
+    ? value.map((item) => inner(item, name))
+    : mapValues(value, (item, key) => inner(item, isSecretName(name) ? name : key));
+}
+
+function hideInBody(text: string, onSecret?: OnSecret): string {
+  if (!form.test(text)) return hideInValue(text, 'text', '', onSecret);
+  return text.replaceAll(/[^&]+/g, (pair) => hidePair(pair, 'field', '', onSecret));
+}
+
+/** `previous` is the argument before. */
+function hideInArgument(text: string, previous: string, onSecret?: OnSecret): string {
+  const name = /^[\w-]+$/.test(previous) ? previous : '';
+  const [, option, value] = /^(--[a-z][\w-]*)=(.*)$/s.exec(text) ?? [];
+  if (option !== undefined) return `${option}=${hideInValue(value!, 'argument', option, onSecret)}`;
+  const [, header, content] = (!isSecretName(name) && /^([A-Z][A-Za-z-]*): (.*)$/s.exec(text)) || [];
+  if (header !== undefined) return `${header}: ${hideInValue(content!, 'header', header, onSecret)}`;
+  return hideInValue(text, 'argument', name, onSecret);
+}
+
+/** Copies the keys of a check, in any spelling, with `(hidden)` in place of what is not public. */
+export function hideInCheck<Check extends object>(check: Check, onSecret?: OnSecret): Check {
+  const entries = Object.entries(check).map(([key, value]) => [key, hideInSetting(key, value, onSecret)]);
   return Object.fromEntries(entries);
 }
 
-export function hideInSetting(key: string, value: unknown, reader: Reader): unknown {
+export function hideInSetting(key: string, value: unknown, onSecret?: OnSecret): unknown {
   const name = key.toLowerCase().replaceAll('_', '');
   if (value === null || value === '') return value;
-  if (/^(?:http|proxy)$/.test(name)) return value === 'none' ? value : hideInUrl(String(value), reader);
-  if (/^(?:body|script|token|snmp(?:community|\w+password))$/.test(name)) return hideWhole(value);
-  if (name === 'header')
-    return mapValues(value, (item, header) => (isPublicHeader(header) ? item : hideWhole(item)));
-  if (name === 'env') return mapValues(value, (item, variable) => hideInArgument(item, variable, reader));
+  if (/^(?:http|proxy)$/.test(name)) return value === 'none' ? value : hideInUrl(String(value), onSecret);
+  if (/^(?:token|snmp(?:community|\w+password))$/.test(name))
+    return mapTexts(value, (text) => hideValue(text, 'credential', key, onSecret));
+  if (name === 'body') return mapTexts(value, (text) => hideInBody(text, onSecret));
+  if (name === 'script') return mapTexts(value, (text) => hideValue(text, 'text', '', onSecret));
+  if (name === 'header' || name === 'env') {
+    const place = name === 'env' ? 'variable' : 'header';
+    return mapValues(value, (item, own) => mapTexts(item, (text) => hideInValue(text, place, own, onSecret)));
+  }
   if (!/^(?:script)?args$/.test(name) || !Array.isArray(value)) return value;
-  return value.map((arg, at) => (at === 0 ? arg : hideInArgument(arg, String(value[at - 1]), reader)));
+  return value.map((arg, at) =>
+    at === 0
+      ? arg
+      : mapTexts(arg, (text) => hideInArgument(text, at === 1 ? '' : String(value[at - 1]), onSecret)),
+  );
 }
 
-/** Shows options, thresholds and paths. `name` is the argument before, or the name of the variable. */
-function hideInArgument(value: unknown, name: string, reader: Reader): unknown {
-  const text = String(value);
-  if (/^https?:\/\/\S+$/.test(text)) return hideInUrl(text, reader);
-  const isPath = text.startsWith('/') && isOrdinary(text);
-  // After `-p` or `-C`, even `admin` or `public` may be a password.
-  const isWord = /^-\w$/.test(name) ? /^[\d.]{1,3}$/.test(text) : isCommon(text);
-  const isPlain = isWord || /^(?:-\w|--[a-z-]+|\d{1,3}[a-z%]{1,3})$/.test(text);
-  return (isPath || isPlain) && !secretName.test(name) ? value : hideWhole(String(value));
+/** Whether a secret is written out in the settings of this check. */
+export function hasSecret(check: object): boolean {
+  let isFound = false;
+  hideInCheck(check, () => (isFound = true));
+  return isFound;
 }
 
-/**
- * Keeps references, and the shape of the value, so that `rollcall apply` accepts an exported file. The word
- * `Basic` stays, so that the form can show a header as a user and a password.
- */
+/** Hides all texts, but keeps references and the shape, so that `rollcall apply` accepts an exported file. */
 export function hideWhole(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(hideWhole);
-  if (typeof value !== 'string') return mapValues(value, hideWhole);
-  if (/^(?:Basic |Bearer )?$/.test(value.replaceAll(references, ''))) return value;
-  return value.startsWith('Basic ') ? `Basic ${hidden}` : hidden;
+  return mapTexts(value, (text) => hideValue(text, 'credential', ''), false);
+}
+
+/** YAML makes a number of an argument or a variable without quotes. It keeps that type unless it is hidden. */
+function mapTexts(value: unknown, map: (text: string) => string, mapsNumbers = true): unknown {
+  if (Array.isArray(value)) return value.map((item) => mapTexts(item, map, mapsNumbers));
+  if (typeof value !== 'string' && !(mapsNumbers && typeof value === 'number'))
+    return mapValues(value, (item) => mapTexts(item, map, mapsNumbers));
+  const shown = map(String(value));
+  return shown === String(value) ? value : shown;
 }
 
 function mapValues(value: unknown, map: (item: unknown, key: string) => unknown): unknown {

@@ -4,7 +4,8 @@
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import { hideOwnSecrets, hideUrlPasswords } from '../../../proto/secrets/redact.ts';
+import { hideOwnSecrets, hideUrlPasswords, redactor } from '../../../proto/secrets/redact.ts';
+import { secretsInCheck } from '../../../proto/secrets/secrets.ts';
 import { durationMs, withConnection } from '../common-options.ts';
 import { JobOutput } from '../cron-jobs/job-output.ts';
 import { endLike, runJob } from '../cron-jobs/job-process.ts';
@@ -97,9 +98,12 @@ async function run(name: string, argv: string[], options: Options, io: Io): Prom
   const errorText = () =>
     end.error ?? (output.writeError && `the output of the job could not be written (${output.writeError})`);
   const note = signalNote(end.status) ?? errorText();
+  // Only this command knows the variables and arguments of the job, which `set -x` prints.
+  const redact = redactor(secretsInCheck({ args: argv, env: io.env }));
+  const log = redact(output.last.toString(), output.isCut ? /^/g : undefined);
   const failure = await reports.end(
     end.status,
-    Buffer.concat([output.last, Buffer.from(note ? `\nrollcall: ${note}` : '')]),
+    Buffer.from(note ? `${log}\nrollcall: ${note}` : log),
     Promise.race([pause(Math.min(options.reportTimeout, 2 ** 31 - 1)), stopped]),
   );
 

@@ -36,6 +36,11 @@ export class JobOutput {
   /** Call this function when the job has ended. Resolves when all that the job has written is passed on. */
   finish = async (): Promise<void> => {};
 
+  /** Whether the start of the output may be missing from `last`. */
+  get isCut(): boolean {
+    return this.last.length === keptBytesMax;
+  }
+
   /** Returns the file descriptors for the job's standard output and standard error. Call it once. */
   async open(): Promise<readonly [number, number]> {
     restoreBlockingOutput();

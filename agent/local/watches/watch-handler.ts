@@ -38,7 +38,7 @@ async function sendResponse(
   { index, body }: WatchResponse,
   signal: AbortSignal,
 ): Promise<string | null> {
-  const url = hideInUrl(handler.url, 'anyone');
+  const url = hideInUrl(handler.url);
   const { Agent, request } = await loadUndici();
   // HTTP/2 refuses some headers that a handler may have, such as a second `Content-Type`.
   const dispatcher = new Agent({ allowH2: false, connect: { rejectUnauthorized: !handler.tlsSkipVerify } });

@@ -105,7 +105,7 @@ function setAt(parent: Definition, [key = '', ...rest]: readonly string[], value
 
 /** Everybody sees the name, so it has the start of the path only if that cannot be a secret. */
 function nameFor(address: string): string {
-  const url = address.includes('://') ? URL.parse(hideInUrl(address, 'anyone')) : null;
+  const url = address.includes('://') ? URL.parse(hideInUrl(address)) : null;
   const path = url && (/^\/[a-z]+(?=\/|$)/.exec(url.pathname)?.[0] ?? '');
   const text = url ? url.host + path : address.replace(/^.*@|[/?#](?!\/).*/g, '');
   return (text.match(/[\w.-]+/g) ?? []).join('-').slice(0, 120);

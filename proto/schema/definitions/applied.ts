@@ -6,6 +6,7 @@
 import * as z from 'zod';
 import { isHost } from '../../parse/address.ts';
 import { hasLiteralSecret } from '../../secrets/literal-secrets.ts';
+import { hasNamedSecret } from '../../secrets/named-secrets.ts';
 import { parseCron } from '../../time/cron.ts';
 import { zoneError } from '../../time/zone-names.ts';
 import { formatPath } from '../../wording/key-path.ts';
@@ -159,6 +160,11 @@ export interface Distributed {
   readonly select: Selector;
   /** Set if a secret is written out in the definition, or may be among the arguments of a program. */
   readonly hasSecret?: true;
+  /**
+   * Set if `hasNamedSecret` does not find that secret. All remote hosts then get the definition until the upgrade
+   * is finalized. If it was stored by then, the hosts of that time keep it.
+   */
+  readonly exemption?: 'untilFinalized' | 'formerHosts';
 }
 
 interface WithRefusal {
@@ -246,11 +252,17 @@ export function parseAppliedDefinition<Kind extends DefinitionKind>(
   if (found.errors.length > 0) return { ok: false, errors: found.errors };
   // Only a valid definition is searched, because an invalid one can be nested to any depth.
   const hasSecret = kind !== 'cron_jobs' && (hasLiteralSecret(value) || hasArguments(definition!));
+  const isExempt = hasSecret && !hasArguments(definition!) && !hasNamedSecret(value);
   const refused = found.warnings.find(({ isRefused }) => isRefused);
   const refusal = refused && `${formatPath(refused.path)} ${refused.message}`;
   return {
     ok: true,
-    definition: { ...definition!, ...(hasSecret && { hasSecret }), ...(refusal && { refusal }) },
+    definition: {
+      ...definition!,
+      ...(hasSecret && { hasSecret }),
+      ...(isExempt && { exemption: 'untilFinalized' }),
+      ...(refusal && { refusal }),
+    },
     warnings: found.warnings,
   };
 }

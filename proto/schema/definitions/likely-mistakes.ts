@@ -1,5 +1,5 @@
 /** Finds settings of a check that are valid, but that hardly do what their author wants. */
-import { hasUnencodedPassword } from '../../secrets/marks.ts';
+import { hasUnencodedPassword } from '../../secrets/unencoded-password.ts';
 import type { CheckSpec } from './check-types.ts';
 import { commandMistake, hasUnreadPipe, type Mistake } from './command-mistakes.ts';
 

@@ -111,6 +111,8 @@ export const enrolledNode = enrollingHost.extend({
   site: siteName.optional(),
   /** The patterns of the join token that allowed a remote host's name. Missing if the host chose it freely. */
   namePatterns: nodePatterns.optional(),
+  /** Set by an upgrade for a remote host, which keeps the definitions that have the same mark. */
+  predatesSecrecy: z.literal(true).exactOptional(),
 });
 export type EnrolledNode = Readonly<z.infer<typeof enrolledNode>>;
 

@@ -35,8 +35,7 @@ export function addressesOf(row: SourceRow | undefined): Addresses {
 }
 
 function addressIn(spec: CheckSpec): string {
-  if (spec.type === 'http')
-    return hideInUrl(spec.url, 'anyone').replace(/^\(hidden\)$|(?<=^\w+:\/\/)\(hidden\)@/, '');
+  if (spec.type === 'http') return hideInUrl(spec.url).replace(/^\(hidden\)$|(?<=^\w+:\/\/)\(hidden\)@/, '');
   if (spec.type === 'icmp') return spec.host;
   if (spec.type === 'dns') return spec.name;
   return 'target' in spec && spec.target.host !== '' ? formatAddress(spec.target) : '';

@@ -83,6 +83,7 @@ export function distributedPartOf(whole: FleetCheck): FleetCheckDefinition {
     name: _name,
     select: _select,
     hasSecret: _hasSecret,
+    exemption: _exemption,
     receivers: _receivers,
     refusal: _refusal,
     ...check

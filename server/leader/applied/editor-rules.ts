@@ -64,7 +64,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   const isFleetCheck = kind === 'fleet_checks';
   const name = (isFleetCheck ? entryOf(given, 'id')[1] : undefined) ?? entryOf(given, 'name')[1];
   const stored = valueIn(typeof name === 'string' ? state.applied[kind].get(name) : undefined);
-  const { value, errors } = keepSecrets(given, stored, editor !== null, isFleetCheck);
+  const { value, errors } = keepSecrets(given, stored, editor !== null, isFleetCheck, isReview);
   if (errors.length > 0) return { ok: false, errors };
   const parsed = parseAppliedDefinition(kind, value);
   if (!parsed.ok) return parsed;

@@ -7,29 +7,48 @@ import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { hiddenValue, plainValueAt } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
+import { hideInCheck } from '../../../proto/secrets/shown.ts';
 import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import { markChanged } from './target-secrets.ts';
 
 /**
- * The keys whose values are shown. All others are hidden, so that the secret of a future receiver type is
- * safe too.
+ * The keys whose values are shown. All others are hidden unless `isPublic` knows their place, so that the secret
+ * of a future receiver type is safe too.
  */
 const publicKey =
-  /^(?:name|type|default|repeat|timeout|interval|tls(?:_\w+)?|labels|channel|username|server|from|to|hello|chat_id|message_thread_id|args\.0|headers\.content-type)$/i;
+  /^(?:name|type|default|repeat|timeout|interval|tls(?:_\w+)?|labels|channel|username|server|from|to|hello|chat_id|message_thread_id|args\.0)$/i;
 /** The keys that have no influence on which host or program gets the secrets of a receiver. */
 const harmlessKey =
   /^(?:default|repeat|timeout|interval|labels|channel|username|from|to|hello|chat_id|message_thread_id|body|secret|password|token|routing_key)$/;
 const onlyReference = /^\$\{(?:env|file):[^}]*\}$/;
+
+/**
+ * Judges a header, a variable, an argument or the body like that of a check, but as a whole. Any URL may be that
+ * of the receiver. `previous` is the argument before.
+ */
+function isPublic(value: unknown, [key, name]: Path, previous: unknown): boolean {
+  const text = typeof value === 'string' ? value : JSON.stringify(value);
+  if (text === undefined || text.includes('://') || text.includes('(hidden')) return false;
+  const isShown = (check: object) => isDeepStrictEqual(hideInCheck(check), check);
+  if (key === 'body') return isShown({ body: text });
+  if (name === undefined || typeof value !== 'string') return false;
+  if (key === 'args') return hideInCheck({ args: ['', previous, text] }).args[2] === text;
+  return (
+    (key === 'headers' || key === 'env') && isShown({ [key === 'env' ? key : 'header']: { [name]: text } })
+  );
+}
 
 /** Returns a copy of a receiver or of the heartbeat in which `replace` has replaced each secret. */
 function mapSecrets(
   value: unknown,
   replace: (secret: unknown, path: Path) => unknown,
   path: Path = [],
+  previous?: unknown,
 ): unknown {
-  if (publicKey.test(path.join('.'))) return value;
+  if (publicKey.test(path.join('.')) || isPublic(value, path, previous)) return value;
   if (path.length < 2 && path[0] !== 'body') {
-    if (Array.isArray(value)) return value.map((item, index) => mapSecrets(item, replace, [...path, index]));
+    if (Array.isArray(value))
+      return value.map((item, index) => mapSecrets(item, replace, [...path, index], value[index - 1]));
     if (isRecord(value))
       return Object.fromEntries(
         Object.entries(value).map(([key, item]) => [key, mapSecrets(item, replace, [...path, key])]),

@@ -8,7 +8,9 @@ import { matchEntries } from '../../../proto/encoding/match-entries.ts';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { checksOfTargetMax } from '../../../proto/schema/definitions/applied.ts';
 import { type DefinitionProblem, problem } from '../../../proto/schema/definitions/problem.ts';
-import { hidden, hideInCheck, hideInSetting, hideWhole } from '../../../proto/secrets/shown.ts';
+import { hidden } from '../../../proto/secrets/secrecy.ts';
+import { hideInCheck, hideInSetting, hideWhole } from '../../../proto/secrets/shown.ts';
+import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import { checksOf, classOf, entriesOf, entryOf, folded } from './editor-keys.ts';
 
 /** The other assertions could search a response that repeats the secret. */
@@ -23,7 +25,7 @@ const enterAgain = {
 /** Copies a valid definition, with `(hidden)` in place of everything that can be a secret. */
 export function hideSecrets(definition: object, isEditor = true): object {
   const [key, checks] = checksOf(definition);
-  if (checks.length === 0) return hideInCheck(definition, 'author');
+  if (checks.length === 0) return hideInCheck(definition);
   return {
     ...definition,
     [key]: checks.map((check) => (isEditor ? hideFromEditor : hideFromOperator)(check)),
@@ -38,7 +40,7 @@ export function hasVisibleSecret(definition: unknown): boolean {
 }
 
 function hideFromOperator(check: unknown): object {
-  return hideInCheck(Object(check), 'author');
+  return hideInCheck(Object(check));
 }
 
 function hideFromEditor(check: unknown): object {
@@ -46,7 +48,7 @@ function hideFromEditor(check: unknown): object {
 }
 
 function hideValue(key: string, value: unknown): unknown {
-  return classOf(key, value) === undefined ? hideWhole(value) : hideInSetting(key, value, 'author');
+  return classOf(key, value) === undefined ? hideWhole(value) : hideInSetting(key, value);
 }
 
 /** Hides the secrets in both versions of a definition. A mark for a changed secret would confirm a guess. */
@@ -92,13 +94,14 @@ function markChangedEntries(
 
 /**
  * Replaces each `(hidden)` in `given`, which is not validated yet, with the value from the `stored` definition.
- * Returns an error for each value that cannot be kept.
+ * Returns an error for each value that cannot be kept. The result for a reviewer must not confirm a guess.
  */
 export function keepSecrets(
   given: unknown,
   stored: unknown,
   isEditor = true,
   isFleetCheck = false,
+  isReview = false,
 ): { value: unknown; errors: DefinitionProblem[] } {
   const [checksKey, checks] = isFleetCheck ? ['', [given]] : checksOf(given);
   const errors: DefinitionProblem[] = [];
@@ -112,12 +115,12 @@ export function keepSecrets(
     const keys = hiddenKeysOf(check);
     if (keys.length === 0) return check;
     const request = requestOf(check);
-    const same = known.filter((each) => hasSameHosts && isDeepStrictEqual(each.request, request));
+    const same = known.filter((each) => hasSameHosts && isSameRequest(request, each.request, keys));
     const origin = same.length === 1 ? same[0] : same.find((each) => idOf(each.check) === idOf(check));
     const similar = isEditor ? undefined : storedChecks.find((each) => isSameCheck(each, check));
     const kept = keys.map((key) => {
       const secret = entryOf(origin?.check ?? similar, key)[1];
-      const value = origin ? secret : fill(Object(check)[key], hideInSetting(key, secret, 'author'), secret);
+      const value = origin ? secret : fill(key, Object(check)[key], secret, !isReview);
       if (value === undefined || secret === undefined)
         errors.push(
           problem(isFleetCheck ? [key] : [checksKey, at, key], enterAgain[isEditor ? 'editor' : 'operator']),
@@ -129,20 +132,67 @@ export function keepSecrets(
   return { value: isFleetCheck ? filled[0] : { ...(given as object), [checksKey]: filled }, errors };
 }
 
-/** Returns undefined if a hidden value is not where and how it was `shown`. */
-function fill(given: unknown, shown: unknown, secret: unknown): unknown {
-  if (!hasHidden(given)) return given;
-  if (isDeepStrictEqual(given, shown)) return secret;
-  if (Array.isArray(given) && Array.isArray(shown) && Array.isArray(secret)) {
-    // An argument belongs to the option before it.
-    const items = given.map((item, at) =>
-      fill(item, given[at - 1] === shown[at - 1] && shown[at], secret[at]),
+/** Only at `hiddenKeys`, which get their stored values, may the given request hide more than the shown one. */
+function isSameRequest(
+  given: Record<string, unknown>,
+  shown: Record<string, unknown>,
+  hiddenKeys: readonly string[],
+): boolean {
+  const covered = hiddenKeys.map(folded).filter((key) => covers(given[key], shown[key]));
+  return isDeepStrictEqual(
+    { ...given, ...Object.fromEntries(covered.map((key) => [key, shown[key]])) },
+    shown,
+  );
+}
+
+/**
+ * Whether `given` is `value` with `(hidden)` for none, some or all of its parts. A file may hide what is no secret,
+ * for example because an earlier release has exported it.
+ */
+function covers(given: unknown, value: unknown): boolean {
+  if (typeof given === 'object' && given !== null) {
+    const keys = Object.keys(given);
+    return (
+      typeof value === 'object' &&
+      Array.isArray(given) === Array.isArray(value) &&
+      keys.length === Object.keys(value ?? {}).length &&
+      keys.every((key) => covers(Object(given)[key], Object(value)[key]))
     );
-    return items.includes(undefined) ? undefined : items;
   }
-  if (!isRecord(given) || !isRecord(shown)) return undefined;
-  const entries = entriesOf(given).map(([key, item]) => [key, fill(item, shown[key], Object(secret)[key])]);
-  return entries.some(([, item]) => item === undefined) ? undefined : Object.fromEntries(entries);
+  if (given === value || value === undefined || typeof value === 'object') return given === value;
+  if (given === hidden) return true;
+  // Within a URL, `(hidden)` stands for one segment or parameter, so that a shortened URL is noticed.
+  const [parts, whole] = [given, value].map((text) => String(text).split(/([/?&#])/));
+  const coversPart = (part: string, at: number) => {
+    const [start = '', ...ends] = part.split(hidden);
+    const other = whole![at]!;
+    return (
+      part === other ||
+      (ends.length === 1 && other.startsWith(start) && other.slice(start.length).endsWith(ends[0]!))
+    );
+  };
+  return parts!.length === whole!.length && parts!.every(coversPart);
+}
+
+/** Returns the value of a check's `key` with its secrets, or undefined if a hidden value is not where it was. */
+function fill(key: string, given: unknown, stored: unknown, mayReadSecrets: boolean): unknown {
+  const fillItem = (item: unknown, masked: unknown, shown: unknown, secret: unknown): unknown => {
+    if (!hasHidden(item)) return item;
+    if (covers(item, shown) || (mayReadSecrets && covers(item, secret))) return secret;
+    const inner = (each: unknown, at: string | number) =>
+      fillItem(each, Object(masked)[at], Object(shown)[at], Object(secret)[at]);
+    if (Array.isArray(item) && Array.isArray(shown) && Array.isArray(masked)) {
+      // An argument belongs to the option before it.
+      const items = item.map((each, at) =>
+        !hasHidden(each) || covers(masked[at - 1], shown[at - 1]) ? inner(each, at) : undefined,
+      );
+      return items.includes(undefined) ? undefined : items;
+    }
+    if (!isRecord(item) || !isRecord(shown)) return undefined;
+    const entries = entriesOf(item).map(([name, each]) => [name, inner(each, name)]);
+    return entries.some(([, each]) => each === undefined) ? undefined : Object.fromEntries(entries);
+  };
+  return fillItem(given, hideInSetting(key, given), hideInSetting(key, stored), stored);
 }
 
 function isSameCheck(stored: unknown, given: unknown): boolean {
@@ -166,12 +216,23 @@ function hiddenKeysOf(check: unknown): string[] {
     .map(([key]) => key);
 }
 
+/** Returns the paths of the values that a valid definition has written out, although they are hidden when shown. */
+export function writtenSecrets(definition: object): string[] {
+  const pathsIn = (value: unknown, shown: unknown, path: Path): string[] => {
+    if (typeof value !== 'object' || value === null) return value === shown ? [] : [formatPath(path)];
+    return Object.entries(value).flatMap(([key, item]) =>
+      pathsIn(item, Object(shown)[key], [...path, Array.isArray(value) ? Number(key) : key]),
+    );
+  };
+  return pathsIn(definition, hideSecrets(definition, false), []);
+}
+
 function idOf(check: unknown): unknown {
   return entryOf(check, 'id')[1] ?? entryOf(check, 'name')[1];
 }
 
 /** Returns the settings that decide what a check sends, where to, and what it reveals of the response. */
-function requestOf(check: unknown): object {
+function requestOf(check: unknown): Record<string, unknown> {
   const entries = entriesOf(check).flatMap(([key, value]): Array<[string, unknown]> => {
     if (classOf(key, value) === 'neutral') return [];
     if (folded(key) !== 'assert') return [[folded(key), value]];

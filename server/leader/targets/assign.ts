@@ -49,11 +49,12 @@ interface Candidate extends AvailableAgent {
  * Returns a key that is equal for all targets (hosts or URLs to check) that can be checked by the same agents
  * and have the same `spread` setting.
  */
-export function requirementsKey({ select, spread, checks, hasSecret }: Target): string {
+export function requirementsKey({ select, spread, checks, hasSecret, exemption }: Target): string {
   return JSON.stringify([
     select,
     spread,
     hasSecret,
+    exemption,
     checks.flatMap(({ rights, level }) => [...rights, ...(level ? [level] : [])]),
   ]);
 }

@@ -8,6 +8,7 @@ import {
 export interface SourceRow {
   readonly source: string;
   readonly isRestricted?: true;
+  readonly predatesSecrecy?: true;
 }
 
 const parsedRows = new WeakMap<SourceRow, unknown>();
@@ -23,8 +24,10 @@ export function parsedOrNull<Kind extends DefinitionKind>(
   if (!parsedRows.has(row)) {
     const parsed = parseAppliedDefinition(kind, JSON.parse(row.source));
     const isRestricted = kind === 'targets' && row.isRestricted;
-    if (!parsed.ok) parsedRows.set(row, null);
-    else parsedRows.set(row, isRestricted ? restricted(parsed.definition as Target) : parsed.definition);
+    let definition = parsed.ok ? parsed.definition : null;
+    if (definition && row.predatesSecrecy && 'exemption' in definition)
+      definition = { ...definition, exemption: 'formerHosts' };
+    parsedRows.set(row, definition && isRestricted ? restricted(definition as Target) : definition);
   }
   return parsedRows.get(row) as AppliedDefinitions[Kind] | null;
 }

@@ -11,6 +11,7 @@ import {
 } from '../../../checks/types/check-type.ts';
 import { httpCheck } from '../../../checks/types/http.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
+import { parseAppliedDefinition } from '../../../proto/schema/definitions/applied.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import { closeServers, httpServer } from '../../checks/host/servers.ts';
 
@@ -65,7 +66,9 @@ test('the credentials of a script are hidden, also where its output was truncate
 
 test('the credentials of an HTTP check are hidden, also at the end of a truncated body', async () => {
   const port = await httpServer(({ headers }, response) =>
-    response.end(`${headers.authorization} ${headers['x-team']}`.padEnd(93) + headers['x-api-key']),
+    response
+      .writeHead(401)
+      .end(`${headers.authorization} ${headers['x-team']}`.padEnd(93) + headers['x-api-key']),
   );
   const url = `http://ann:swordfish@127.0.0.1:${port}/health?full=true&token=letmein`;
   const headers = Object.entries({ 'X-Api-Key': 'opensesame', 'X-Team': 'shop' });
@@ -77,24 +80,64 @@ test('the credentials of an HTTP check are hidden, also at the end of a truncate
     assertion: null,
   });
   expect(output.replace(/ +/g, ' ')).toBe(
-    `HTTP GET http://(hidden)@127.0.0.1:${port}/health?full=true&token=(hidden): 200 OK Output: Basic (hidden) shop (hidden)`,
+    `HTTP GET http://(hidden)@127.0.0.1:${port}/health?full=true&token=(hidden): 401 Unauthorized Output: Basic (hidden) shop (hidden)`,
   );
 });
 
-test('a token in a URL, a header or a body is hidden in an answer that repeats it', async () => {
+/** Returns the output for a server that repeats the request. */
+async function echoed(status: number, path: string, more: object = {}, secrets: string[] = []) {
   const port = await httpServer(({ url, headers }, response) =>
-    response.end(`${url} ${headers['x-tenant']} orders`),
+    response.writeHead(status).end(`${url} ${headers['x-tenant'] ?? ''} postgres`),
   );
-  const output = await outputOf(httpCheck(hostHttp(hostLookup()), hostClock()), {
+  const spec = {
     method: 'GET',
-    url: `http://127.0.0.1:${port}/bot12:AbCd/orders?k=fish`,
-    headers: [['X-Tenant', 'opensesame']],
+    url: `http://127.0.0.1:${port}${path}`,
+    headers: [],
     body: '',
     assertion: null,
-  });
-  expect(output).toBe(
-    `HTTP GET http://127.0.0.1:${port}/(hidden)/(hidden)?k=(hidden): 200 OK Output: /(hidden)(hidden)?k(hidden) (hidden) orders`,
+  };
+  const output = await outputOf(
+    httpCheck(hostHttp(hostLookup()), hostClock()),
+    { ...spec, ...more },
+    () => secrets,
   );
+  return output.replace(/HTTP \w+ http:\/\/[\d.:]+/, '');
+}
+
+test('a token in a URL or a header is hidden in an answer that repeats it, but words are not', async () => {
+  expect(
+    await echoed(503, '/bot123456:AbCd/orders?k=postgres', { headers: [['X-Tenant', 'Zx9Qw8Er7']] }),
+  ).toBe(
+    '/(hidden)/orders?k=postgres: 503 Service Unavailable Output: /(hidden)/orders?k=postgres (hidden) postgres',
+  );
+});
+
+const key = { headers: [['X-Api-Key', 'abc']] };
+const asserting = (assert: object, more: object = {}) => {
+  const parsed = parseAppliedDefinition('fleet_checks', {
+    id: 'a',
+    http: 'http://a/',
+    interval: '1m',
+    assert,
+  });
+  return {
+    ...key,
+    assertion: { ...Object(parsed.ok && parsed.definition.definition.spec).assertion, ...more },
+  };
+};
+
+test.each([
+  ['no credentials', 200, '/orders?page=2', { headers: [['X-Tenant', 'shop']] }, true],
+  ['a header', 200, '/', key, false],
+  ['a query', 200, '/?pin=12', {}, false],
+  ['a token in its path', 200, '/Zx9Qw8Er7', {}, false],
+  ['a password in its body', 200, '/', { method: 'POST', body: '{"password":"word"}' }, false],
+  ['a word from a file', 200, '/', { headers: [['X-Tenant', 'acme']] }, false],
+  ['credentials and a slow answer', 200, '/', asserting({ status: 200 }, { warningMs: 0 }), false],
+  ['credentials and a wrong answer', 200, '/', asserting({ body: 'mysql' }), true],
+  ['credentials and an error', 500, '/', key, true],
+])('a check with %s and status %i', async (_, status, path, more, keepsBody) => {
+  expect((await echoed(status, path, more, ['acme'])).includes('postgres')).toBe(keepsBody);
 });
 
 test('the part of a password that is taken for the host is hidden', async () => {

@@ -54,6 +54,8 @@ export const appliedRow = definitionSource.extend({
   /** Set if the definition belongs to the web page. Otherwise it belongs to a file. */
   isFromPage: z.literal(true).exactOptional(),
   ...editorMarks.shape,
+  /** Set by an upgrade that recognizes more secrets, until the definition changes. See `isExempt`. */
+  predatesSecrecy: z.literal(true).exactOptional(),
   /** Missing if nobody knows the author. */
   changed: lastChange.exactOptional(),
 });

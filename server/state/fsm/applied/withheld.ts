@@ -6,24 +6,29 @@
 import { matchesGlob, splitPatterns } from '../../../../proto/parse/glob.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { Distributed, Target } from '../../../../proto/schema/definitions/applied.ts';
+import type { EnrolledNode } from '../../../../proto/schema/rpc/enrollment.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { mayCheckTarget } from '../applied-selection.ts';
+import { ruleOf } from '../former-rules.ts';
 import type { State } from '../state.ts';
 
 /** Whether a host that the definition selects must not get that definition. */
-export function isWithheld(
-  state: Readonly<State>,
-  { select, hasSecret }: Distributed,
-  node: string,
-): boolean {
+export function isWithheld(state: Readonly<State>, definition: Distributed, node: string): boolean {
+  const { select, hasSecret } = definition;
   if (!hasSecret) return false;
   const enrolled = state.enrolledNodes.get(node);
+  if (ruleOf(state, isExempt)(definition, enrolled)) return false;
   if (enrolled === undefined) return state.catalog.node(node)?.remote !== undefined;
   const { role, site, namePatterns = [] } = enrolled;
   if (role !== 'remote') return false;
   const sites = select.meta.flatMap(([key, patterns]) => (key === 'site' ? patterns : []));
   if (site !== undefined && matching(sites, site).length > 0) return false;
   return !matching(select.node, node).some((asked) => namePatterns.some((fixed) => asksFor(asked, fixed)));
+}
+
+/** An upgrade that recognizes more secrets does not take a running check away from its host. */
+export function isExempt({ exemption }: Distributed, host: EnrolledNode | undefined): boolean {
+  return exemption === 'formerHosts' && host?.predatesSecrecy === true;
 }
 
 function matching(patterns: readonly string[], value: string): string[] {

@@ -62,7 +62,7 @@ test.each([
   { http: 'https://SEKRET@shop.example/' },
   { http: 'https://u:p@SEKRET/SEKRET#1@shop.example/' },
   { http: 'https://u:SEKRET@shop.example/?page=1&api%5Fkey=SEKRET' },
-  { http, Header: { 'X-Code': 'SEKRET', Accept: ['text/html'] } },
+  { http, Header: { 'X-Code': 'SEKRET-a1b2c3d4', Accept: ['text/html'] } },
   { http, method: 'HEAD', header: { Key: 'SEKRET' } },
   { snmp: 'ups.example', SNMPCommunity: 'SEKRET' },
   { snmp: 'ups.example', snmp_user: 'u', snmp_auth_password: 'SEKRET-1', snmp_priv_password: 'SEKRET-2' },
@@ -93,6 +93,43 @@ test.each([
   const { apply } = clusterWith(shop({ ...check, header: { Key: 'SEKRET' } }));
   const changed = shop({ ...check, header: { Key: '(hidden)' }, ...ofCheck }, ofTarget);
   expect(() => apply('eve', [changed])).toThrow('checks.0.header: needs its secret again');
+});
+
+const procs = (...args: string[]) => ({ args: ['check_procs', ...args] });
+
+test.each([
+  [{ http: `${http}de/impressum?part=postgres` }, { http: `${http}de/(hidden)?part=(hidden)` }],
+  [{ http: `${http}12345?pin=123` }, { http: `${http}(hidden)?pin=123` }],
+  [{ http: `${http}?key=a/word` }, { http: `${http}?key=(hidden)/(hidden)` }],
+  [
+    { http, header: { 'X-Tenant': ['acme'] } },
+    { http, header: { 'X-Tenant': ['(hidden)'] } },
+  ],
+  [
+    { http, method: 'POST', body: '{"password":"word","n":1}' },
+    { http, method: 'POST', body: '(hidden)' },
+  ],
+  [procs('-w', '2000', '--host=db1.example.com'), procs('-w', '(hidden)', '(hidden)')],
+  [procs('status', 'word', '2000'), procs('status', '(hidden)', '(hidden)')],
+])('%j is kept by a file that hides other parts: %j', (stored, exported) => {
+  const { apply, row } = clusterWith(shop(stored));
+  expect(apply(null, [shop(exported)]).changed).toEqual([]);
+  apply(null, [shop({ ...exported, interval: '5m', timeout: '3s' })]);
+  expect(JSON.parse(row().source).checks).toMatchObject([{ ...stored, interval: '5m' }]);
+});
+
+test.each([
+  [{ http: `${http}de/impressum` }, { http: `${http}(hidden)` }],
+  [{ http: `${http}de/impressum` }, { http: `${http}en/(hidden)` }],
+  [procs('-w', '2000'), procs('-c', '(hidden)')],
+  [procs('word'), procs('word', '(hidden)')],
+])('%j does not fill %j', (stored, given) => {
+  expect(() => clusterWith(shop(stored)).apply(null, [shop(given)])).toThrow('needs its secret again');
+});
+
+test.each(['S(hidden)', 'X(hidden)'])('an editor cannot test the start of a secret with %s', (Key) => {
+  const { apply } = clusterWith(shop({ http, header: { Key: 'SEKRET' } }));
+  expect(() => apply('eve', [shop({ http, header: { Key } })])).toThrow('needs its secret again');
 });
 
 test.each(['right', 'wrong'])('a %s guess of a secret counts as a change by the editor', (Key) => {

@@ -10,7 +10,7 @@ const chat = { name: 'chat', type: 'slack', url } as const;
 const stored = {
   receivers: [
     chat,
-    { name: 'hook', type: 'webhook', url, headers: { 'X-A': 'SECRET' }, body: { a: ['SECRET'] } },
+    { name: 'hook', type: 'webhook', url, headers: { 'X-Key': 'SECRET' }, body: { token: ['SECRET'] } },
     { name: 'am', type: 'alertmanager', urls: [url] },
     {
       name: 'mail',
@@ -22,7 +22,7 @@ const stored = {
       password: 'SECRET',
     },
     { name: 'pager', type: 'pagerduty', routing_key: 'SECRET'.padEnd(32, '0') },
-    { name: 'run', type: 'exec', args: ['/bin/sms', 'SECRET'], env: { A: 'SECRET' } },
+    { name: 'run', type: 'exec', args: ['/bin/sms', 'SECRET'], env: { TOKEN: 'SECRET' } },
     { name: 'phone', type: 'ntfy', url: `\${env:BASE}/SECRET`, token: `\${file:/token}` },
   ],
   heartbeat: { url },

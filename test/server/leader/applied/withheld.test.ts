@@ -6,6 +6,7 @@ import { type JoinTokenDraft, nodePatterns } from '../../../../proto/schema/rpc/
 import { workOf } from '../../../../server/leader/applied/agent-work.ts';
 import { recipientsOf } from '../../../../server/notify/decide/routing/routing.ts';
 import { metaOf } from '../../../../server/state/fsm/catalog/host-fields.ts';
+import { upgradeState } from '../../../../server/state/upgrade/steps.ts';
 import { applicant, joinTokenOf, tokenFields } from '../../api/enrollment/fixtures.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 
@@ -90,6 +91,44 @@ test.each([
   cluster.commit({ kind: 'targets.assign', moves: [['shop', [node]]] });
   const { checks, targets } = cluster.work().work!;
   expect([checks, targets].map((sent) => JSON.stringify(sent).includes('MARKER'))).toEqual([isSent, isSent]);
+});
+
+const spec = (cluster: Cluster) => cluster.work().work!.checks[0]!.definition.spec;
+
+test.each([
+  [{ http: 'http://t.example/bot123456:TOKEN/getMe' }, 'refused', 'http'],
+  [{ http: 'http://t.example/?pin=1234' }, 'refused', 'http'],
+  [{ http: 'http://t.example/', header: { 'X-Tenant': 'Zx9Qw8Er7Ty6' } }, 'refused', 'http'],
+  [{ http: 'http://t.example/', method: 'POST', body: '{"id":"Zx9Qw8Er7Ty6"}' }, 'refused', 'http'],
+  [{ http: 'http://t.example/?token=word' }, 'refused', 'refused'],
+  [{ http: 'http://t.example/', method: 'POST', body: '{"password":"word"}' }, 'refused', 'refused'],
+  [{ args: ['check_procs', '-w', '2000'] }, 'refused', 'refused'],
+  [
+    { http: 'http://t.example/de/impressum/12345?part=postgres', header: { 'X-Tenant': 'acme' } },
+    'http',
+    'http',
+  ],
+])('a remote host gets %j as %s, and as %s if it had it before the upgrade', (keys, ofNew, ofFormer) => {
+  const definition = { id: 'db', interval: '10s', ...keys };
+  const cluster = new Cluster(8);
+  cluster.enroll({});
+  cluster.define({ fleet_checks: [definition] });
+  expect(spec(cluster).type).toBe(ofFormer);
+  upgradeState(cluster.fsm.state, 9);
+  expect(spec(cluster).type).toBe(ofFormer);
+  cluster.define({ fleet_checks: [definition] });
+  expect(spec(cluster).type).toBe(ofFormer);
+  cluster.define({ fleet_checks: [{ ...definition, interval: '20s' }] });
+  expect(spec(cluster).type).toBe(ofNew);
+});
+
+test('a host that enrolls after the upgrade gets no token from an older definition', () => {
+  const cluster = new Cluster(8);
+  cluster.enroll({});
+  cluster.define({ fleet_checks: [{ ...check, http: 'http://t.example/bot123456:TOKEN/getMe' }] });
+  upgradeState(cluster.fsm.state, 9);
+  cluster.enroll(lisbon);
+  expect(spec(cluster).type).toBe('refused');
 });
 
 test('a command in a container is withheld if it has arguments', () => {
