@@ -97,9 +97,11 @@ async function runsUnreachable(api: Api, node: string): Promise<boolean> {
 }
 
 /** Returns the silences that are not over, or null if they cannot be read, as with a token that was just revoked. */
-async function readSilences(api: Api): Promise<readonly ApiSilence[] | null> {
-  const all = await api.json('/v1/silences').catch(() => null);
-  return all?.filter(({ ActiveUntil, Next }) => ActiveUntil !== '' || Next !== '') ?? null;
+function readSilences(api: Api): Promise<readonly ApiSilence[] | null> {
+  return api
+    .json('/v1/silences')
+    .then((all) => all.filter(({ ActiveUntil, Next }) => ActiveUntil !== '' || Next !== ''))
+    .catch(() => null);
 }
 
 /** Says which silences have ended with the host, and which apply to the next host with its name. */

@@ -41,3 +41,18 @@ test.for([
   expect(/home is alive .* --role remote/.test(error)).toBe(exitCode === 1);
   expect(agent.requests.some(({ method }) => method === 'PUT')).toBe(exitCode === 0);
 });
+
+test('force-leave names the silences that it has ended and kept', async () => {
+  const plan = { Node: 'web', Maintenance: true, ActiveUntil: '', Next: '2027-01-10T03:00:00Z' };
+  const kept = { ...plan, ID: 'a', Cron: '', Reason: 'new disk' };
+  let silences = [kept, { ...plan, ID: 'b', Cron: '0 3 * * 0', Reason: 'updates' }];
+  const agent = await fakeAgent(({ method, path }) => {
+    if (method === 'PUT') silences = [kept];
+    return { body: path === '/v1/silences' ? silences : [] };
+  });
+  expect(await rollcall(['force-leave', 'web', '--http-addr', agent.address])).toMatchObject({
+    code: 0,
+    error:
+      'Ended the repeating maintenance b (updates).\nKept the maintenance a (new disk), which also applies to a new host named web.\n',
+  });
+});
