@@ -10,7 +10,7 @@ import { boundedCheckId } from '../../../../proto/schema/bounded.ts';
 import { definitionKinds, prunedKeptDays } from '../../../../proto/schema/constants.ts';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import { silence } from '../../../../proto/schema/rpc/silences.ts';
-import type { Change } from '../change.ts';
+import type { Change, ClockStep } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { endsWithNode, silenceAfterClockStep } from '../silences/table.ts';
 import { defineTable, type RestoreContext } from '../table.ts';
@@ -69,22 +69,27 @@ export const prunedTable = defineTable({
     forgetStored(state);
     keepWithinLimits(state);
   },
-  onClockStep({ pruned }, step) {
-    for (const [key, row] of pruned) {
-      const { run, silences, maintenance } = row;
-      const endWallMs = maintenance?.endWallMs;
-      pruned.set(key, {
-        ...row,
-        ...(run && { run: afterClockStep(run, step.stepOf) }),
-        silences: silences.map((each) => silenceAfterClockStep(each, step)),
-        ...(maintenance &&
-          endWallMs && { maintenance: { ...maintenance, endWallMs: endWallMs + step.stepOf(endWallMs) } }),
-      });
-    }
-  },
   onEvent: ({ state }: TableChange, { Kind }) => Kind === 'definitions.applied' && forgetStored(state),
   commands: { 'pruned.expire': { level: 9, schema: z.object({}), apply: applyExpire } },
 });
+
+/**
+ * Moves the times of the rows. The table `applied` calls this, because an `onClockStep` here would raise this
+ * table's index even before the upgrade is finalized, and the previous release has no such index.
+ */
+export function stepPruned({ pruned }: PrunedState, step: ClockStep): void {
+  for (const [key, row] of pruned) {
+    const { run, silences, maintenance } = row;
+    const endWallMs = maintenance?.endWallMs;
+    pruned.set(key, {
+      ...row,
+      ...(run && { run: afterClockStep(run, step.stepOf) }),
+      silences: silences.map((each) => silenceAfterClockStep(each, step)),
+      ...(maintenance &&
+        endWallMs && { maintenance: { ...maintenance, endWallMs: endWallMs + step.stepOf(endWallMs) } }),
+    });
+  }
+}
 
 /** Returns the receivers and the heartbeat in the JSON of a `notify` block, which may be ''. */
 export function destinationsIn(json: string): Array<PrunedName & { source: string }> {

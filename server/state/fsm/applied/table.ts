@@ -35,6 +35,7 @@ import {
   cronRemotePingRefusal,
 } from './cron-commands.ts';
 import { applyEdit, applyPause, editBody, pauseBody } from './edit-commands.ts';
+import { type PrunedState, stepPruned } from './pruned-table.ts';
 import { restoreApplied } from './restore.ts';
 import {
   type AppliedState,
@@ -113,10 +114,12 @@ export const appliedTable = defineTable({
     },
   },
   restore: restoreApplied,
-  onClockStep({ cronRuns }, { stepOf }) {
-    for (const [name, run] of cronRuns) cronRuns.set(name, afterClockStep(run, stepOf));
+  onClockStep(state: AppliedState & EnrollmentState & PrunedState, step) {
+    const { cronRuns } = state;
+    for (const [name, run] of cronRuns) cronRuns.set(name, afterClockStep(run, step.stepOf));
+    stepPruned(state, step);
   },
-  onEvent({ state, catalog, index }: Change<AppliedState & EnrollmentState>, { Kind, Node }) {
+  onEvent({ state, catalog, index }: Change<AppliedState & EnrollmentState & PrunedState>, { Kind, Node }) {
     // A running agent whose name is now fixed may get checks that were withheld.
     if (Kind === 'node.enrolled' && state.enrolledNodes.get(Node)?.namePatterns !== undefined)
       catalog.indexes.change(workTopics(Node)[1], index);
