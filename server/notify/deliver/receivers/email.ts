@@ -31,6 +31,8 @@ const refusalCharsMax = 500;
 /** The OpenSSL error codes that occur when the mail server does not speak TLS on this port. */
 const notTls = /^ERR_SSL_(?:WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
 
+const noStartTls = 'the server offers no STARTTLS: set `tls: off` to send without encryption';
+
 /** The codes for size and content (RFC 3463), and the words of filters, which use the general code 5.7.1. */
 const aboutContent = /^552|^\d+[ -]5\.(?:6\.\d+|3\.4|2\.3)\b|spam\b|virus|malware|content|too (?:big|large)/i;
 const aboutAccount = /^\d+[ -]5\.(?:2\.2|4\.5)\b|quota|(?:daily|hourly|rate|sending) limit|verif/i;
@@ -210,6 +212,12 @@ function failure(error: NodemailerError, ports: ReceiverContext): DeliveryResult
   const { message, response, responseCode = 0, command, code = '', originalCode = code } = error;
   if (response !== undefined) {
     const reason = oneLine(ports.redact(response));
+    // Nodemailer sends STARTTLS also if the server has not offered it. An old server refuses even EHLO.
+    if (
+      responseCode >= 500 &&
+      (command === 'STARTTLS' || (command === 'EHLO' && message.includes('STARTTLS')))
+    )
+      return { kind: 'retry', reason: `${noStartTls} (${reason})`, unauthorized: true };
     if (responseCode < 500) return { kind: 'retry', reason };
     // Nodemailer has the code EMESSAGE only for the answer to the content, and not to the command DATA itself.
     const isFinal =

@@ -167,8 +167,17 @@ test('a local relay that cannot read its certificate gets mail too', async () =>
 test('without the required encryption, neither mail nor password is sent', async () => {
   const { port, mails } = await mailServer({ hideSTARTTLS: true, disabledCommands: ['STARTTLS'] });
   const result = await send({ ...mailbox, ...account, server: `localhost:${port}` });
-  expect(result).toMatchObject({ kind: 'retry' });
+  expect(result).toMatchObject({
+    kind: 'retry',
+    reason: expect.stringContaining('offers no STARTTLS: set `tls'),
+  });
   expect(mails).toHaveLength(0);
+});
+
+test('an unknown authority gets only advice that an operator can follow', async () => {
+  const { port } = await mailServer();
+  const { reason } = Object(await send({ ...mailbox, ...account, server: `localhost:${port}` }));
+  expect(reason).toMatch(/^[^;]*certificate[^;]*; if the authority is your own, set tls_ca_file$/);
 });
 
 test('a mail that is too large is sent once more with less text', async () => {
