@@ -247,7 +247,8 @@ function numberOf(value: unknown): number {
     : Number.NaN;
 }
 
-function compareMissing({ path, text, exists, noneOf, ...others }: JsonExpectation): string | null {
+/** Returns null if the expectation allows its value to be missing. */
+export function compareMissing({ path, text, exists, noneOf, ...others }: JsonExpectation): string | null {
   const isOptional =
     exists === false || (!exists && noneOf !== undefined && Object.keys(others).length === 0);
   return isOptional ? null : 'is missing';

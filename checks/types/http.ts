@@ -3,17 +3,19 @@
  * says otherwise.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import {
   type HttpClient,
   type HttpRequest,
   type HttpResponse,
   NetworkError,
+  type Redirect,
 } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { Redact } from '../../proto/secrets/redact.ts';
-import { hasSecret, hideInUrl } from '../../proto/secrets/shown.ts';
+import { hasSecret, hideInCheck, hideInUrl } from '../../proto/secrets/shown.ts';
 import { firstBytes } from '../output-buffer.ts';
 import type { Metric } from '../perfdata.ts';
 import type { ResultStatus } from '../status-machine.ts';
@@ -29,6 +31,7 @@ import {
 } from './http-assertion.ts';
 import { bodyText } from './http-text.ts';
 import { networkFailure } from './network-failure.ts';
+import { mayBeLoginPage, withheldText } from './withheld-credentials.ts';
 
 /** Maximum number of redirects to follow, as in Go. */
 const redirectsMax = 10;
@@ -57,7 +60,7 @@ export type HttpSpec = SpecOf<'http'> & {
 };
 
 /** The URL of the last redirect, and the proxy of the last request. Each is empty if there is none. */
-interface Route {
+interface Route extends Pick<Redirect, 'withheld' | 'isTrusted'> {
   redirect: string;
   proxy: string;
 }
@@ -72,7 +75,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
       const startedAtMs = clock.nowMs();
       // Servers refuse a method in lower case.
       const method = spec.method.toUpperCase();
-      const route: Route = { redirect: '', proxy: '' };
+      const route: Route = { redirect: '', proxy: '', withheld: [], isTrusted: false };
       try {
         const response = await http.request({
           method,
@@ -80,7 +83,8 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
             ? withCacheBust(spec.url, `${Math.floor(clock.wallMs())}-${++bustedRuns}`)
             : spec.url,
           headers: headersOf(spec),
-          publicHeaders: defaultHeadersOf(spec),
+          isSecretHeader: (name) => isSecretHeader(spec, name, context),
+          trustsRedirects: spec.trustsRedirects,
           body: spec.body,
           timeoutMs,
           // Read one byte more than the limit, to detect a body that is too long to be checked completely.
@@ -89,8 +93,8 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
             needsBody(spec.assertion) || spec.allowsIncompleteBody ? undefined : bodyAssertedBytesMax,
           redirectsMax: spec.followRedirects ? redirectsMax : 0,
           staysOnSite: staysOnSite(spec),
-          onRedirect: (url) => {
-            route.redirect = shownUrl(url, context);
+          onRedirect: ({ url, withheld, isTrusted }) => {
+            Object.assign(route, { redirect: shownUrl(url, context), withheld, isTrusted });
           },
           onProxy: (proxy) => {
             route.proxy = proxy;
@@ -108,7 +112,9 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
         // Go's format: Get "http://…": reason
         const verb = method.charAt(0) + method.slice(1).toLowerCase();
         const { redirect } = route;
-        const end = `${/^proxy/.test(error.message) ? '' : proxyText(route)}${redirect && `\nRedirected to ${redirect}`}`;
+        // A server that wants a client certificate may end the connection. The error about a body says enough.
+        const note = error.code === 'BAD_LOCATION' ? '' : withheldText(route);
+        const end = `${/^proxy/.test(error.message) ? '' : proxyText(route)}${redirect && `\nRedirected to ${redirect}`}${note && `\n${note}`}`;
         const needsAdvice = redirect === '' && !answered.has(spec);
         return networkFailure(
           error,
@@ -118,6 +124,17 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
       }
     },
   };
+}
+
+/** Counts what a definition hides, and the values of `${file:…}` and `${env:…}`, which only `redact` knows. */
+function isSecretHeader(
+  { headers }: HttpSpec,
+  name: string,
+  { redact = (text) => text }: RunContext,
+): boolean {
+  const values = headers.flatMap(([each, value]) => (each === name ? value : []));
+  const check = { header: { [name]: values } };
+  return !isDeepStrictEqual(hideInCheck(check), check) || values.some((value) => redact(value) !== value);
 }
 
 /** A failure names the proxy, because it may be the proxy's own. */
@@ -223,11 +240,13 @@ function resultOf(
   const end = `${isCritical ? proxyText(route) : ''}${route.redirect && ` (redirected to ${route.redirect})`}`;
   const lines = [
     ...failures.map((failure) => redact(failure.text, /….*/g)),
+    ...(route.withheld.length > 0 ? [withheldText(route)] : []),
     `HTTP ${method.toUpperCase()} ${hideInUrl(url)}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
     ...(bodyError && !failsByBody ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
+  const isWarning = failures.length > 0 || mayBeLoginPage(route, assertion);
   return {
-    status: isCritical ? 'critical' : failures.length > 0 ? 'warning' : ofStatus,
+    status: isCritical ? 'critical' : isWarning ? 'warning' : ofStatus,
     output: lines.join('\n'),
     hasAnswered: true,
     details: { httpStatus: status, latencyMs },

@@ -55,6 +55,14 @@ export interface CertificateFacts {
   readonly host?: string;
 }
 
+export interface Redirect {
+  readonly url: string;
+  /** The credentials of the first request that this URL does not get, such as `the header Cookie`. */
+  readonly withheld: readonly string[];
+  /** Set if `trustsRedirects` applies, so that Consul would withhold these credentials too. */
+  readonly isTrusted: boolean;
+}
+
 export interface HttpRequest {
   readonly method: string;
   readonly url: string;
@@ -68,12 +76,14 @@ export interface HttpRequest {
   readonly awaitedBytesMax?: number | undefined;
   /** Maximum number of redirects to follow; with 0 the redirect is the result. */
   readonly redirectsMax: number;
-  /** The headers for another server after a redirect, which gets none of `headers`. Default: none. */
-  readonly publicHeaders?: HttpRequest['headers'];
+  /** Whether a header is kept from another server after a redirect. Default: every header is. */
+  readonly isSecretHeader?: (name: string) => boolean;
+  /** Sends headers and body to another server as Consul does, but never from https to http. Default: false. */
+  readonly trustsRedirects?: boolean | undefined;
   /** Follows only redirects within the site, at the address of `url`. Any other redirect is the result. */
   readonly staysOnSite?: boolean;
-  /** Receives the URL of each redirect before it is followed. */
-  readonly onRedirect?: (url: string) => void;
+  /** Receives each redirect before it is followed. */
+  readonly onRedirect?: (redirect: Redirect) => void;
   /** Receives the host and port of the proxy, or '', before each connection. */
   readonly onProxy?: (proxy: string) => void;
   /** TLS settings for https URLs. By default the certificate must be valid for the host of the URL. */

@@ -8,12 +8,17 @@ import type { CheckDefinition } from './definitions.ts';
 export function consulKeysFor({ spec, serviceId, affectsDiscovery = true }: CheckDefinition): {
   warning_exit_codes?: number[];
   allow_incomplete_body?: true;
+  trust_redirects?: true;
   method?: string;
   affects_discovery?: true;
 } {
   return {
     ...((spec.type === 'script' || spec.type === 'docker') && { warning_exit_codes: [1] }),
     ...(spec.type === 'http' && !spec.assertion && { allow_incomplete_body: true }),
+    // Without any of these, a redirect has nothing to withhold.
+    ...(spec.type === 'http' &&
+      spec.followRedirects &&
+      (spec.headers.length > 0 || spec.body !== '' || spec.url.includes('@')) && { trust_redirects: true }),
     // Consul has no `assert.body`, so `body` is meant to be sent.
     ...(spec.type === 'http' && spec.body !== '' && { method: spec.method }),
     ...(serviceId === '' && affectsDiscovery && { affects_discovery: true }),
@@ -25,8 +30,13 @@ export function consulKeysFor({ spec, serviceId, affectsDiscovery = true }: Chec
  * given it the values of the other two keys.
  */
 export function withConsulMeaning(definition: CheckDefinition): CheckDefinition {
-  const { warning_exit_codes: warningExitCodes, allow_incomplete_body: allowsIncompleteBody } =
-    consulKeysFor(definition);
-  const added = warningExitCodes ? { warningExitCodes } : allowsIncompleteBody && { allowsIncompleteBody };
-  return added ? { ...definition, spec: { ...added, ...definition.spec } } : definition;
+  const keys = consulKeysFor(definition);
+  const added = {
+    ...(keys.warning_exit_codes && { warningExitCodes: keys.warning_exit_codes }),
+    ...(keys.allow_incomplete_body && { allowsIncompleteBody: true }),
+    ...(keys.trust_redirects && { trustsRedirects: true }),
+  };
+  return Object.keys(added).length > 0
+    ? { ...definition, spec: { ...added, ...definition.spec } }
+    : definition;
 }

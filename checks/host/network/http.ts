@@ -27,7 +27,7 @@ import { type ProxyFor, proxyFromEnvironment } from './http-proxy.ts';
 import { Http1Reader } from './http1-reader.ts';
 import { bodyOf, joinHeaders, unlessClosed, withSession } from './http2.ts';
 import { networkError } from './network-error.ts';
-import { urlWithinSite, withSettingsForServer } from './redirect-settings.ts';
+import { urlWithinSite, withheldBody, withSettingsForServer } from './redirect-settings.ts';
 import { chunksOf } from './socket-chunks.ts';
 
 export function hostHttp(lookup: Lookup, proxyFor: ProxyFor = proxyFromEnvironment(process.env)): HttpClient {
@@ -56,10 +56,12 @@ const timeout = new NetworkError(
 const redirectStatuses = new Set([301, 302, 303, 307, 308]);
 
 async function followRedirects(first: HttpRequest, context: Context): Promise<HttpResponse> {
-  let request = first;
+  /** `request` has all settings of the definition, and `sent` only those that its server may get. */
+  let [request, sent] = [first, first];
+  const urls: string[] = [];
   const certificates: CertificateFacts[] = [];
   for (let redirects = 0; ; redirects++) {
-    const response = await send(redirects === 0 ? first : withSettingsForServer(request, first.url), context);
+    const response = await send(sent, context);
     const isRedirect = redirectStatuses.has(response.status) && first.redirectsMax > 0;
     const next = isRedirect ? redirected(request, response) : null;
     if (next === null && redirects === 0) return response;
@@ -72,8 +74,14 @@ async function followRedirects(first: HttpRequest, context: Context): Promise<Ht
     if (redirects === first.redirectsMax) {
       throw new NetworkError('TOO_MANY_REDIRECTS', `stopped after ${first.redirectsMax} redirects`);
     }
-    first.onRedirect?.(next.url);
-    request = next;
+    urls.push(request.url);
+    const redirect = withSettingsForServer(next, urls);
+    first.onRedirect?.(redirect);
+    if (redirect.withheld.includes(withheldBody)) {
+      const reason = 'the body is not sent to another server, or without TLS: check the new URL';
+      throw new NetworkError('BAD_LOCATION', reason);
+    }
+    [request, sent] = [next, redirect.request];
   }
 }
 

@@ -16,7 +16,7 @@ import { definedTypeNames, factsOf } from '../check-type-table.ts';
  *     'check.exclude=number': 9       a new type of a value
  *     'targets.from.zone': 9          a new key inside another one
  */
-export const keyLevels: Record<string, number> = {};
+export const keyLevels: Record<string, number> = { 'check.trust_redirects': 9 };
 
 // The key that selects a new check type has the name of the type.
 for (const type of definedTypeNames) {

@@ -50,6 +50,12 @@ export const http = checkTypeSchema({
       .describe('Headers to send; each has a list of values.'),
     body: z.string().optional().describe('Body of the request. To search the response, use `assert.body`.'),
     disable_redirects: z.boolean().optional().describe('Do not follow redirects.'),
+    trust_redirects: z
+      .boolean()
+      .optional()
+      .describe(
+        'After a redirect, send the body and secret headers to any server, as Consul does. `Authorization` and `Cookie` go only to the same host and its subdomains, and no secret goes from https to http.',
+      ),
     cache_bust: z.boolean().optional().describe('Add a query parameter that changes with each run.'),
     allow_incomplete_body: z
       .boolean()
@@ -93,6 +99,7 @@ export const http = checkTypeSchema({
       headers,
       body: raw.body ?? '',
       followRedirects: !(raw.disable_redirects ?? false),
+      ...(raw.trust_redirects !== undefined && { trustsRedirects: raw.trust_redirects }),
       ...(raw.cache_bust && { bustsCache: true }),
       ...(raw.allow_incomplete_body !== undefined && { allowsIncompleteBody: raw.allow_incomplete_body }),
       ...(proxy !== '' && { proxy: proxy === 'none' ? null : proxy }),

@@ -96,6 +96,30 @@ test('only a check that has never had a response is advised to use https', async
   expect(await cause()).toBe('the server closed the connection without a response');
 });
 
+const apiKey = { header: { 'X-Api-Key': 'abc' } };
+
+// biome-ignore format: a table
+test.each([
+  [{ header: { 'User-Agent': 'Gatus/1.0', 'X-Tenant': 'shop' } }, 'passing', /"user-agent":"Gatus\/1.0","x-tenant":"shop"/],
+  [apiKey, 'warning', /^the header X-Api-Key was not sent after the redirect/],
+  [{ header: { 'X-Tenant': 'from-a-file' } }, 'warning', /^the header X-Tenant was not sent/],
+  [{ ...apiKey, assert: { status: 200, body_not: 'error' } }, 'warning', /X-Api-Key was not sent/],
+  [{ ...apiKey, assert: { json: { error: { exists: false } } } }, 'warning', /X-Api-Key was not sent/],
+  [{ ...apiKey, assert: { body: 'host' } }, 'passing', /X-Api-Key was not sent/],
+  [{ ...apiKey, assert: { json: { host: { exists: true } } } }, 'passing', /X-Api-Key was not sent/],
+  [{ ...apiKey, assert: { body: 'x-api-key' } }, 'critical', /X-Api-Key was not sent/],
+  [{ ...apiKey, trust_redirects: true, assert: { body: 'x-api-key' } }, 'passing', /^HTTP GET/],
+])('after a redirect to another server, a check with %j is %s', async (keys, status, output) => {
+  const Location = `http://127.0.0.1:${await target}/seen`;
+  const port = await httpServer((_, response) => response.writeHead(302, { Location }).end());
+  const { spec } = define({ http: `http://127.0.0.1:${port}/`, interval: '10s', ...keys });
+  const redact = (text: string) => text.replace('from-a-file', '***');
+  expect(await checkType.run(spec as SpecOf<'http'>, context({ redact }))).toMatchObject({
+    status,
+    output: expect.stringMatching(output),
+  });
+});
+
 test('disable_redirects treats a redirect as the response', async () => {
   expect(await run('/redir', { disable_redirects: true })).toMatchObject({ status: 'critical' });
 });

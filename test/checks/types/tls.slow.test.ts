@@ -220,9 +220,11 @@ test.each([
   ['http', 'https', 'secret a=b'],
   ['https', 'https', 'secret a=b'],
 ])('after a redirect from %s to %s on the same host, the credentials are: %s', async (from, to, expected) => {
+  let seen = '';
   const handler: http.RequestListener = ({ url, headers }, response) => {
-    if (url === '/') response.writeHead(302, { Location: `${to}://${headers.host}/end` }).end();
-    else response.end(`${headers.authorization ?? 'none'} ${headers.cookie ?? 'none'}`);
+    seen = `${headers.authorization ?? 'none'} ${headers.cookie ?? 'none'}`;
+    if (url === '/') response.writeHead(302, { Location: `${to}://${headers.host}/end` });
+    response.end();
   };
   const [plain, secure] = [new HttpServer({ raw: handler }), new HttpServer({ raw: handler }, good)];
   // One port serves both protocols, as a host does with its default ports. A TLS handshake begins with the
@@ -235,7 +237,8 @@ test.each([
     }),
   );
   const header = { Authorization: 'secret', Cookie: 'a=b' };
-  expect(await run({ http: `${from}://localhost:${port}/`, header })).toContain(`Output: ${expected}`);
+  expect(await run({ http: `${from}://localhost:${port}/`, header })).toContain('redirected to');
+  expect(seen).toBe(expected);
 });
 
 /** Runs the first check of a target as an agent does, and returns `status: first line of the output`. */

@@ -51,6 +51,15 @@ test("JSON has Consul's meaning, and keeps it when it is converted", async () =>
   expect((await load('a.yaml', converted)).checks).toEqual(checks);
 });
 
+test.each([
+  ['a.json', true],
+  ['a.yaml', undefined],
+])('the headers of a check in %s follow redirects as in Consul: %s', async (path, trustsRedirects) => {
+  const check = { id: 'a', http: 'http://a/', header: { 'X-Api-Key': ['x'] }, interval: '1m' };
+  const { checks } = await load(path, JSON.stringify({ checks: [check] }));
+  expect(Object(checks[0]!.spec).trustsRedirects).toBe(trustsRedirects);
+});
+
 test('a refusal names its own check, also among several on one line', async () => {
   const checks = [
     { id: 'a', ttl: '1m' },
