@@ -3,6 +3,10 @@
 import { hostZone } from '../../proto/runtime/host-zone.ts';
 import type { NoticeKind } from '../../proto/schema/constants.ts';
 import type { AppliedPage, StatusPageSettings } from '../../proto/schema/status-page-settings.ts';
+import { zoneOf } from '../../proto/time/zone-rule.ts';
+
+/** A page as it is served. */
+export type ZonedPage = StatusPageConfig & { readonly timezone: string };
 
 export interface StatusPageConfig {
   readonly title: string;
@@ -10,7 +14,8 @@ export interface StatusPageConfig {
   readonly link?: string | undefined;
   /** A `data:` URL. */
   readonly logo?: string | undefined;
-  readonly timezone: string;
+  /** Undefined if none is written. */
+  readonly timezone: string | undefined;
   /** Whether `ports.status_page` also serves the URLs to which cron jobs report. */
   readonly takesCronReports: boolean;
   readonly groups: ReadonlyArray<{
@@ -35,7 +40,7 @@ export interface StatusPageConfig {
 
 export function statusPageOf({
   title = 'Status',
-  timezone = hostZone().name,
+  timezone,
   groups = [],
   incidents: notices = [],
   cron_reports: takesCronReports = false,
@@ -78,6 +83,12 @@ export function withAppliedPage(inFiles: StatusPageConfig | null, block: Applied
     groups: block.groups === undefined ? inFiles.groups : applied.groups,
     notices: [...applied.notices, ...ownNotes],
   };
+}
+
+/** `ofCluster` is undefined until a server has answered. */
+export function withPageZone(page: StatusPageConfig, ofCluster: string | undefined): ZonedPage {
+  const ofHost = () => hostZone().name;
+  return { ...page, timezone: zoneOf('status page', { written: page.timezone, ofCluster, ofHost }) };
 }
 
 export function hasNodeEntry(page: StatusPageConfig | null, name: string): boolean {

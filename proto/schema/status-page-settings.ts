@@ -100,7 +100,7 @@ export const statusPageSchema = z
       })
       .describe('A PNG, JPEG or WebP image of at most 32 KiB, as `data:image/png;base64,…`.'),
     timezone: timezone.describe(
-      'Time zone in which the days on the status page begin and end, and of times without a zone in `incidents`; default: the time zone of this host. `rollcall apply` stores that of the cluster with the first such time.',
+      'Time zone in which the days on the status page begin and end, and of times without a zone in `incidents`; default: that of the cluster.',
     ),
     groups: z
       .array(group)

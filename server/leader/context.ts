@@ -9,6 +9,7 @@ import type { InitialEnrollment } from '../../proto/schema/rpc/enrollment.ts';
 import type { EventLog } from '../events/event-log.ts';
 import type { GossipView } from '../gossip-view.ts';
 import type { NotifyPorts } from '../notify/notification.ts';
+import type { NotifyRules } from '../notify/rules.ts';
 import type { RaftStatus } from '../raft/core/ready.ts';
 import type { CommandBody } from '../state/fsm/command.ts';
 import type { State } from '../state/fsm/state.ts';
@@ -36,7 +37,7 @@ export interface LeaderContext {
   readonly logger: Logger;
   readonly gossip: GossipView;
   readonly events: EventLog;
-  readonly notify: NotifyPorts;
+  readonly notify: NotifyPorts & Pick<NotifyRules, 'timezone'>;
   /** See `ServerPorts.outside`. */
   readonly outside?: OutsidePorts | undefined;
   /** Highest command level (version of the set of Raft commands) that this server supports. */

@@ -32,6 +32,7 @@ import { expirePruned } from './expire-pruned.ts';
 import { expireRestarts } from './expire-restarts.ts';
 import { finalizeAfterWait, finalizeNow, migrateOldData, refuseOldLeader } from './finalize-upgrade.ts';
 import { storeFirstTimezone } from './first-timezone.ts';
+import { followTimezone } from './follow-timezone.ts';
 import { writeInitialEnrollment } from './initial-enrollment.ts';
 import { createInitialToken } from './initial-token.ts';
 import { createLinkKey } from './link-key.ts';
@@ -110,6 +111,7 @@ const tasks: readonly LeaderTask[] = [
   trimEvents,
   createLinkKey,
   storeFirstTimezone,
+  followTimezone,
   monitorOutages,
   expireProblems,
   expireMaintenance,

@@ -10,6 +10,8 @@ import { notifyConfigOf } from '../../proto/schema/notify/config-of.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
 import type { NotifySettings } from '../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
+import { storesUnwrittenZones } from '../state/fsm/applied/zones.ts';
+import { ruleOf } from '../state/fsm/former-rules.ts';
 import type { MessageSettings } from '../state/fsm/notify/message-settings.ts';
 import type { State } from '../state/fsm/state.ts';
 import { Destinations, type DestinationsPorts } from './applied/destinations.ts';
@@ -78,12 +80,14 @@ export class NotifyRules implements NotifyPorts {
     if (config === null) return null;
     const [{ pageUrl }, timezone] = [this.messageSettings(), this.timezone()];
     const limited = this.#limitedIn(config);
-    const key = JSON.stringify([pageUrl, timezone, limited]);
+    // Until the upgrade is finalized, an applied route without a zone is in UTC.
+    const follows = applied === null || ruleOf(this.#state!(), storesUnwrittenZones)();
+    const key = JSON.stringify([pageUrl, timezone, limited, follows]);
     if (pageUrl === config.pageUrl && timezone === 'UTC' && !config.timezone && limited.length === 0)
       return config;
     if (this.#completed?.from !== config || this.#completed.key !== key) {
       const routes = withoutRest(config.routes, limited).map((route) =>
-        route.hours?.isInClusterZone ? { ...route, hours: { ...route.hours, timezone } } : route,
+        follows && route.hours?.isInClusterZone ? { ...route, hours: { ...route.hours, timezone } } : route,
       );
       this.#completed = { from: config, key, to: { ...config, routes, pageUrl, timezone } };
     }
@@ -102,16 +106,20 @@ export class NotifyRules implements NotifyPorts {
 
   /** Returns the time zone of the cluster, in which every time of day is meant that names none. */
   timezone(): string {
-    return (
-      this.messageSettings().timezone || this.#state?.().firstTimezone || (this.#ports.timezone ?? 'UTC')
-    );
+    return this.timezoneWith(this.#config?.timezone);
+  }
+
+  /** Returns the time zone that the cluster has if `applied` is `timezone` in the applied block. */
+  timezoneWith(applied: string | undefined): string {
+    const written = applied || this.configInFiles()?.timezone || this.#ofPage?.timezone;
+    return written || this.#state?.().firstTimezone || (this.#ports.timezone ?? 'UTC');
   }
 
   /** Returns the address and the time zone in use, and the keys for which a file wins over the web page. */
   messageSettings(): MessageSettings & { readonly fromFile: string[] } {
     const [applied, own] = [this.#config, this.configInFiles()];
-    // `page_url` in a file is no rule, so the first applied receiver must not remove the links from messages.
-    const [pageUrl, timezone] = [applied?.pageUrl || own?.pageUrl, (applied ?? own)?.timezone];
+    // These two keys of a file are no rules, so the first applied receiver must not undo them.
+    const [pageUrl, timezone] = [applied?.pageUrl || own?.pageUrl, applied?.timezone ?? own?.timezone];
     return {
       pageUrl: pageUrl || (this.#ofPage?.pageUrl ?? ''),
       timezone: timezone ?? this.#ofPage?.timezone ?? '',

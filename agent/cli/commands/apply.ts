@@ -96,7 +96,8 @@ export function command(io: Io): Command {
         return;
       }
       const lines = [
-        ...answer.Changes.flatMap(linesOf),
+        ...answer.Changes.flatMap((change) => linesOf(change, answer.Timezone)),
+        ...movedLines(answer, options),
         ...reroutedLines(answer, options),
         ...prunedLines(answer.Changes, options.dryRun === true),
         summary(answer, options),
@@ -110,18 +111,32 @@ export function command(io: Io): Command {
 
 const signs = { add: '+', change: '~', remove: '-' };
 
-function linesOf(change: Change): string[] {
+function linesOf(change: Change, clusterZone: string | undefined): string[] {
   const { Action, Kind, Name, Before, After, Hosts } = change;
   const title = `${signs[Action]} ${definitionKindNames[Kind]} ${Name}${Hosts === null ? '' : `, ${affectedText(Action, Hosts)}`}${ownerText(change)}`;
-  if (Action !== 'change') return [`${title}${zoneText(After)}`];
+  if (Action !== 'change') return [`${title}${zoneText(After, clusterZone)}`];
   return [title, ...differences(Before, After, Kind === 'notify' || Kind === 'status_page' ? Name : '')];
 }
 
-/** Names the zones of what is added, because the servers give their own to a time that has none. */
-function zoneText(added: unknown): string {
-  const entries = [added, Object(added).checks].flat();
-  const zones = new Set(entries.flatMap((each) => Object(each).timezone ?? []));
+/** Names the zones of what is added, because a file that names none does not show them. */
+function zoneText(added: unknown, clusterZone: string | undefined): string {
+  const entries = [added, Object(added).checks].flat().map(Object);
+  const zones = new Set(
+    entries.flatMap(
+      ({ timezone, cron, hours, weekdays }) => timezone ?? ((cron || hours || weekdays) && clusterZone) ?? [],
+    ),
+  );
   return zones.size === 0 ? '' : ` (time zone ${[...zones].join(', ')})`;
+}
+
+function movedLines({ Timezone, Moved }: ApiApplyResult, { dryRun }: Options): string[] {
+  if (Moved === undefined) return [];
+  const { From, Count, Names } = Moved;
+  return [
+    `These ${dryRun ? 'would move' : 'have moved'} from ${From} to ${Timezone}, because they follow the time zone of the cluster:`,
+    ...['the times in messages, and the days of reports', ...Names].map((name) => `    ${name}`),
+    ...(Count > Names.length ? [`    and ${Count - Names.length} more`] : []),
+  ];
 }
 
 function ownerText({ Action, FromPage, ForPage }: Change): string {

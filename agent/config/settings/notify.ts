@@ -87,14 +87,7 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
 /** Converts the `notify` block of a validated tree. Returns null if there is no such block. */
 function resolveNotify(tree: SourceObject): NotifyConfig | null {
   const settings = settingsOf(tree);
-  if (settings === null) return null;
-  const config = notifyConfigOf(settings);
-  const routes = config.routes.map((route, at) =>
-    route.hours === null || settings.routes?.[at]?.timezone !== undefined
-      ? route
-      : { ...route, hours: { ...route.hours, isInClusterZone: true as const } },
-  );
-  return { ...config, routes };
+  return settings && notifyConfigOf(settings);
 }
 
 /** Returns the `notify` block, or null if it is missing or invalid. Its errors have already been reported. */

@@ -22,7 +22,7 @@ const fields = {
   },
   timezone: {
     label: 'Time zone of messages',
-    hint: 'Such as Europe/Berlin. If it is empty, times are in UTC.',
+    hint: 'Such as Europe/Berlin. Reports, the status page and all schedules without a zone of their own follow it too. If it is empty, the zone of the first server is used.',
     proposed: browserZone,
     ...zoneInput,
   },

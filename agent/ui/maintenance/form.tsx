@@ -127,9 +127,11 @@ export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Pr
     if (!parsed.ok || parsed.ms < 1_000 || parsed.ms > daysMax * dayMs)
       throw refusal(`Enter a length such as 30 min or 2 h, of at most ${daysMax} days.`, 'Length');
     const { Start, Cron, End } = (way === first.When && before) || {};
+    // A plan that follows the cluster goes on doing so, unless its zone is changed.
+    const Timezone = before?.InClusterZone && zone === before.Timezone ? '' : zone;
     // A start that was not changed keeps its seconds, and a running time goes on.
     if (Start && (way === 'kept' || (text('Start') === first.Start && zone === first['Time zone'])))
-      return { For, Start, Cron, End, Timezone: Cron && zone };
+      return { For, Start, Cron, End, Timezone: Cron && Timezone };
     if (!hasStart) return { For };
     const startMs = new Calendar(zone).parse(text('Start'), 0);
     if (startMs === null) throw refusal('Enter a date and a time.', 'Start');
@@ -137,7 +139,7 @@ export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Pr
       throw refusal('This time is over already.', 'Start');
     if (before?.ActiveUntil && startMs > agentNowWallMs.value)
       throw refusal('A later start would end the maintenance that is running. End it first.', 'Start');
-    const weekly = repeats && { Cron: weeklyFrom(text('Start')), Timezone: zone, End };
+    const weekly = repeats && { Cron: weeklyFrom(text('Start')), Timezone, End };
     return { For, Start: new Date(startMs).toISOString(), ...weekly };
   };
   const save = async (before: Plan | undefined) => {

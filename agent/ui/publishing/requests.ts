@@ -1,5 +1,4 @@
 /** The requests that read and change the settings and the entries of the status page. */
-import type { NotifyStatus } from '../../../proto/schema/api/notify.ts';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
 import type { PublicGroups } from '../../../proto/status-page/published-nodes.ts';
 import { author, change, request, withParams } from '../data/api.ts';
@@ -17,9 +16,7 @@ export async function saveSettings(Values: object, Seen: object): Promise<void> 
 
 /** Changes the newest entries, so that what colleagues have published in the meantime stays. */
 export async function changeGroups(edit: (groups: PublicGroups) => PublicGroups): Promise<void> {
-  const { groups = null, timezone } = (await readSettings()).Values;
-  // The first entry publishes the page, perhaps before anybody has opened its settings.
-  const zone = !groups && !timezone && (await request<NotifyStatus>('/v1/notify/status')).Settings?.Timezone;
+  const { groups = null } = (await readSettings()).Values;
   const changed = edit(structuredClone(groups ?? []) as PublicGroups);
-  await saveSettings({ groups: changed, ...(zone && { timezone: zone }) }, { groups });
+  await saveSettings({ groups: changed }, { groups });
 }

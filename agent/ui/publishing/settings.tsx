@@ -3,7 +3,6 @@ import { useState } from 'preact/hooks';
 import type { ApiStatusSettings } from '../../../proto/schema/api/status-settings.ts';
 import { logoBytesMax, logoRule, readLogo } from '../../../proto/status-page/logo.ts';
 import { useForm } from '../action/form.tsx';
-import { useStoredSettings } from '../data/notify-status.ts';
 import { asSentence } from '../edit/field.tsx';
 import { withScheme, zoneInput } from '../edit/forms.ts';
 import { href, navigate } from '../route.ts';
@@ -20,7 +19,7 @@ const fields = {
   link: { label: 'Link home', hint: 'The address of your home page, such as https://example.com.' },
   timezone: {
     label: 'Time zone',
-    hint: 'In which the days begin, such as Europe/Berlin. If it is empty, that of the host.',
+    hint: 'In which the days begin, such as Europe/Berlin. If it is empty, that of the cluster.',
     ...zoneInput,
   },
   logo: { label: 'Logo' },
@@ -40,11 +39,10 @@ export function StatusSettings() {
 }
 
 function HeaderForm({ settings }: { settings: ApiStatusSettings }) {
-  const proposed: Partial<Record<Key, string | undefined>> = { timezone: useStoredSettings()?.Timezone };
   const form = useForm<ApiStatusSettings>({
     stored: settings,
     textsOf: (stored) =>
-      Object.fromEntries(keys.map((key) => [fields[key].label, stored!.Values[key] ?? proposed[key] ?? ''])),
+      Object.fromEntries(keys.map((key) => [fields[key].label, stored!.Values[key] ?? ''])),
     readNewest: readSettings,
   });
   const { Values, FromFile } = form.stored!;

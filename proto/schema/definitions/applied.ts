@@ -9,6 +9,7 @@ import { hasLiteralSecret } from '../../secrets/literal-secrets.ts';
 import { hasNamedSecret } from '../../secrets/named-secrets.ts';
 import { parseCron } from '../../time/cron.ts';
 import { zoneError } from '../../time/zone-names.ts';
+import { zoneOf } from '../../time/zone-rule.ts';
 import { formatPath } from '../../wording/key-path.ts';
 import { findTitleError, titleLengthMax } from '../../wording/node-title.ts';
 import { type AppliedRight, referencesIn, rightsNeeded } from '../applied-rights.ts';
@@ -120,7 +121,12 @@ export const appliedInputs = {
     .strictObject({
       ...nodeKeys,
       cron: z.string().optional().describe('When the job starts: "0 3 * * *".'),
-      timezone: z.string().optional().describe('Time zone of cron; default: that of the cluster.'),
+      timezone: z
+        .string()
+        .optional()
+        .describe(
+          "Time zone of cron; default: that of the job's host, and until it is known that of the cluster.",
+        ),
       every: duration.optional().describe('Instead of cron: the time from one success to the next.'),
       grace: duration.optional().describe('How late the job may report its success; default: 1h.'),
       post_only: z
@@ -207,7 +213,10 @@ export interface Target extends AppliedNode, Distributed {
 
 export interface CronJob extends AppliedNode, Labelled {
   readonly notes: string;
-  readonly schedule: { readonly cron: string; readonly timezone: string } | { readonly everyMs: number };
+  /** With `isInClusterZone`, no zone is written, and `timezone` holds only until that of the job's host is known. */
+  readonly schedule:
+    | { readonly cron: string; readonly timezone: string; readonly isInClusterZone?: true }
+    | { readonly everyMs: number };
   readonly graceMs: number;
   readonly isPostOnly: boolean;
 }
@@ -223,6 +232,7 @@ interface Parsing {
   readonly decoded: Decoded<unknown>;
   readonly found: Finding;
   readonly refuse: Refuse;
+  readonly clusterZone: string | undefined;
 }
 
 type Raw<Kind extends DefinitionKind> = z.output<(typeof appliedInputs)[Kind]>;
@@ -231,10 +241,14 @@ const builders: {
   [Kind in DefinitionKind]: (raw: Raw<Kind>, parsing: Parsing) => AppliedDefinitions[Kind] | null;
 } = { fleet_checks: buildFleetCheck, targets: buildTarget, cron_jobs: buildCronJob };
 
-/** Parses one definition of the given kind, and reports all errors at once. Durations must have a unit. */
+/**
+ * Parses one definition of the given kind, and reports all errors at once. Durations must have a unit. A
+ * schedule without a zone gets `clusterZone`, or else UTC.
+ */
 export function parseAppliedDefinition<Kind extends DefinitionKind>(
   kind: Kind,
   value: unknown,
+  clusterZone?: string,
 ): ParsedDefinition<AppliedDefinitions[Kind]> {
   if (JSON.stringify(value).length > sourceLengthMax) {
     return { ok: false, errors: [problem([], `is longer than ${sourceLengthMax / 1024} KiB`)] };
@@ -243,7 +257,7 @@ export function parseAppliedDefinition<Kind extends DefinitionKind>(
   const found: Finding = { errors: [...decoded.problems], warnings: [] };
   if (decoded.raw === undefined) return { ok: false, errors: found.errors };
   const refuse: Refuse = (key, message) => found.errors.push(problem(decoded.spelt([key].flat()), message));
-  const definition = builders[kind](decoded.raw as Raw<Kind>, { value, decoded, found, refuse });
+  const definition = builders[kind](decoded.raw as Raw<Kind>, { value, decoded, found, refuse, clusterZone });
   // Allow references to files and environment variables only in the fields that just the checking agent uses.
   // In any other field, the servers would publish the resolved value, which may be a secret, in the catalog.
   if (hasReference(JSON.stringify(definition, (key, inner) => (checkOwnKeys.has(key) ? null : inner)))) {
@@ -381,16 +395,16 @@ export function reachedHostOf(spec: CheckDefinition['spec']): string | undefined
   return host?.includes(':') ? URL.parse(`http://[${host}]`)?.hostname.slice(1, -1) : host;
 }
 
-/** The leader adds a zone to each new schedule. One that is stored without a zone means UTC on every host. */
-function inStoredZone<Check extends { cron?: string | undefined; timezone?: string | undefined }>(
-  raw: Check,
-): Check {
-  return raw.cron ? { ...raw, timezone: raw.timezone ?? 'UTC' } : raw;
+/** An applied check runs at the same times on all hosts, so it must not be left to take the zone of a host. */
+function withZone(raw: CheckInput, ofCluster?: string): CheckInput {
+  return raw.cron ? { ...raw, timezone: zoneOf('applied check', { written: raw.timezone, ofCluster }) } : raw;
 }
 
 function buildCronJob(raw: Raw<'cron_jobs'>, parsing: Parsing): CronJob {
-  const { refuse, decoded, found } = parsing;
-  const { cron, every, timezone = 'UTC', grace = graceMsDefault } = raw;
+  const { refuse, decoded, found, clusterZone } = parsing;
+  const { cron, every, grace = graceMsDefault } = raw;
+  const timezone = zoneOf('cron job', { written: raw.timezone, ofCluster: clusterZone });
+  const zone = { timezone, ...(!raw.timezone && clusterZone && { isInClusterZone: true as const }) };
   if (cron !== undefined) {
     const parsed = parseCron(cron, timezone);
     found.warnings.push(...refusedZone(raw.timezone, decoded.spelt(['timezone'])));
@@ -407,7 +421,7 @@ function buildCronJob(raw: Raw<'cron_jobs'>, parsing: Parsing): CronJob {
   return {
     ...nodeOf(raw, parsing),
     notes: raw.notes ?? '',
-    schedule: cron === undefined ? { everyMs: every ?? 0 } : { cron, timezone },
+    schedule: cron === undefined ? { everyMs: every ?? 0 } : { cron, ...zone },
     graceMs: grace,
     isPostOnly: raw.post_only ?? false,
     ...(labels !== undefined && { labels }),
@@ -435,10 +449,10 @@ function nodeOf(raw: Raw<'cron_jobs' | 'targets'>, { refuse, decoded }: Parsing)
 function buildCheckDefinition(
   raw: CheckInput,
   at: Path,
-  { value, decoded, found }: Parsing,
+  { value, decoded, found, clusterZone }: Parsing,
 ): FleetCheckDefinition | null {
   const own: Finding = { errors: [], warnings: found.warnings };
-  const definition = buildCheck(inStoredZone(raw), at, decoded, null, own);
+  const definition = buildCheck(withZone(raw, clusterZone), at, decoded, null, own);
   const textAt = (path: Path) => JSON.stringify(path.reduce((inner, key) => Object(inner)[key], value));
   const ofKnownValues = own.errors.filter(
     ({ path }) => path.length <= at.length || !hasReference(textAt(path)),
@@ -488,7 +502,7 @@ export function parseResolvedCheck(value: unknown): ParsedDefinition<CheckDefini
   const decoded = decode(appliedInputs.fleet_checks, value);
   const found: Finding = { errors: [...decoded.problems], warnings: [] };
   const { select: _, ...raw } = decoded.raw ?? {};
-  const definition = buildCheck(inStoredZone(raw), [], decoded, null, found);
+  const definition = buildCheck(withZone(raw), [], decoded, null, found);
   if (definition === null || found.errors.length > 0) return { ok: false, errors: found.errors };
   return { ok: true, definition, warnings: found.warnings };
 }

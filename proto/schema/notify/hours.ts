@@ -13,7 +13,7 @@ export interface RouteHours {
   readonly ranges: ReadonlyArray<{ readonly from: number; readonly to: number }>;
   /** Days of the week as numbers, where 0 is Sunday. */
   readonly weekdays: readonly number[];
-  /** Set for a route in a server's file that names no zone. `NotifyRules` gives it that of the cluster. */
+  /** Set for a route that names no zone. `NotifyRules` gives it that of the cluster. */
   readonly isInClusterZone?: true;
   /** IANA name of the time zone, such as `Europe/Berlin`. */
   readonly timezone: string;

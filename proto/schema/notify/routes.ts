@@ -1,4 +1,6 @@
 /** Converts a route as it is written to a `RouteConfig`, and answers questions about a list of routes. */
+
+import { zoneOf } from '../../time/zone-rule.ts';
 import type { NotifyConfig, RouteConfig, RouteMatch, Severity } from './config.ts';
 import { parseTimeRange, parseWeekdays, type RouteHours } from './hours.ts';
 import { isForPeople, type ReceiverConfig } from './receivers.ts';
@@ -27,12 +29,13 @@ export function routeOf(given: Route): RouteConfig {
   };
 }
 
-function hoursOf({ hours, weekdays, timezone = 'UTC' }: Route): RouteHours | null {
+function hoursOf({ hours, weekdays, timezone }: Route): RouteHours | null {
   if (hours === undefined && weekdays === undefined) return null;
   return {
     ranges: listOf(hours ?? '00:00-24:00').map((text) => parseTimeRange(text)!),
     weekdays: listOf(weekdays ?? 'sun-sat').flatMap((text) => parseWeekdays(text)!),
-    timezone,
+    timezone: zoneOf('route', { written: timezone }),
+    ...(timezone === undefined && { isInClusterZone: true }),
   };
 }
 

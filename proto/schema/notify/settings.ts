@@ -148,7 +148,7 @@ export const notifySchema = z
         'The default routes send a warning that has lasted this long, and repeat it every week. A receiver of the type `pagerduty` gets it only if no other does. `never` turns that off. Default: 15m.',
       ),
     timezone: timezone.describe(
-      'Time zone of the cluster: of the times in messages, and of every schedule that names none. Default: that of the first server.',
+      'Time zone of the cluster: of messages and reports, and of every route, silence, status page and applied schedule that names none. Default: that of the first server.',
     ),
     templates: z
       .strictObject({

@@ -73,7 +73,13 @@ export const silence = z.object({
    * Null for a one-time silence.
    */
   recurring: z
-    .object({ cron: z.string().max(256), timezone: z.string().max(64), endWallMs: unixMs.nullable() })
+    .object({
+      cron: z.string().max(256),
+      timezone: z.string().max(64),
+      /** Set if no zone was written. `timezone` is then that of the cluster, and changes with it. */
+      isInClusterZone: z.literal(true).optional(),
+      endWallMs: unixMs.nullable(),
+    })
     .nullable(),
 });
 export type Silence = z.infer<typeof silence>;

@@ -11,7 +11,6 @@ import type { ApiCronJob } from '../../../proto/schema/api/applied.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../proto/schema/constants.ts';
 import type { CronJob } from '../../../proto/schema/definitions/applied.ts';
-import { isTimezone } from '../../../proto/schema/notify/hours.ts';
 import { parseCron } from '../../../proto/time/cron.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { isoTime, timeText } from '../../../proto/time/iso-time.ts';
@@ -31,12 +30,8 @@ import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations, unconfirmedMs } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';
+import { earlyMsMax, jobZone, zoneShownBy } from './job-zone.ts';
 
-/**
- * How long before its scheduled time a job's report still counts for that scheduled run, because the clock of
- * the job's host may be ahead.
- */
-const earlyMsMax = 10_000;
 /**
  * How long a new leader waits before it marks cron jobs as late. Agents store the reports that arrive while
  * there is no leader, and need time to deliver them: up to 10 s to reconnect, and up to 10 s more until an
@@ -57,8 +52,6 @@ const pauseMs = 3_000;
 const afterContactMs = 5_000;
 /** The longest time for which a job is not late after the maintenance of its site. */
 const afterMaintenanceMsMax = 4 * 3_600_000;
-/** A run that starts this soon after a time of its schedule was started by that schedule. */
-const punctualMs = 5 * 60_000;
 const intervalMs = 1_000;
 const jobsPerCommandMax = 500;
 /** The end of the year 9999, used as the next run of a schedule that has no further run. */
@@ -78,7 +71,7 @@ function expectedAfter(
 ): number {
   const sinceWallMs = Math.max(run.createdWallMs, endedWallMs ?? 0);
   if ('everyMs' in schedule) return sinceWallMs + schedule.everyMs;
-  const cron = parseCron(schedule.cron, zoneOf(schedule, run));
+  const cron = parseCron(schedule.cron, jobZone(schedule, run));
   const coveredWallMs = endedWallMs === null ? 0 : endedWallMs + Math.min(earlyMsMax, graceMs / 2);
   const nextWallMs = cron.ok
     ? cron.nextInFirstPass(Math.max(run.changedWallMs, coveredWallMs) - shiftMs)
@@ -141,14 +134,10 @@ export function cronJobStatus(state: Readonly<State>, stored: CronRun): ApiCronJ
   };
 }
 
-function zoneOf({ timezone }: { readonly timezone: string }, run: CronRun): string {
-  return run.timezone?.insteadOf === timezone ? run.timezone.name : timezone;
-}
-
 function scheduleText({ schedule }: CronJob, run: CronRun): string {
   return 'everyMs' in schedule
     ? `every ${durationText(schedule.everyMs, 'exact')}`
-    : `${schedule.cron} (${zoneOf(schedule, run)})`;
+    : `${schedule.cron} (${jobZone(schedule, run)})`;
 }
 
 /**
@@ -211,12 +200,9 @@ export function pingCommand(
   // A job that is late by the time from before a step of the clock has shown that it does not run by that
   // time.
   const shiftMs = atWallMs <= (run.expectedWallMs ?? 0) + job.graceMs ? (run.clockShiftMs ?? 0) : 0;
-  const { schedule } = job;
-  const defined = 'cron' in schedule ? schedule.timezone : '';
-  // A punctual report without a zone undoes the move by a test from another host.
-  const shown = reported || defined;
-  const isMoved = runsIn(shown, job, run, start?.atWallMs ?? atWallMs, clusterZone);
-  const zone = isMoved ? { timezone: { name: shown, insteadOf: defined } } : {};
+  const observed = { wallMs: start?.atWallMs ?? atWallMs, zone: reported };
+  const timezone = zoneShownBy(state, job, run, observed, clusterZone);
+  const zone = timezone && { timezone };
   return {
     ...report,
     ...zone,
@@ -228,25 +214,6 @@ export function pingCommand(
     ...(shiftMs !== 0 && { clockShiftMs: shiftMs }),
     revision: row.revision,
   };
-}
-
-/**
- * Whether a run that has started at `wallMs` shows that the job follows the clock of another zone. The zone of
- * its host alone does not, because people also start a job by hand, and a container has UTC whatever starts it.
- * Only the first run of a job with the cluster's zone needs no fitting time, since it is usually a test on its host.
- */
-function runsIn(zone: string, job: CronJob, run: CronRun, wallMs: number, clusterZone?: string): boolean {
-  const { schedule, graceMs } = job;
-  if ('everyMs' in schedule || !isTimezone(zone)) return false;
-  const isDueIn = (timezone: string, withinMs: number) => {
-    const cron = parseCron(schedule.cron, timezone);
-    return cron.ok && (cron.next(wallMs - withinMs) ?? Infinity) <= wallMs + earlyMsMax;
-  };
-  const known = zoneOf(schedule, run);
-  // Neighbouring zones are an hour apart, which the default grace time would not tell apart.
-  if (zone === known || isDueIn(known, punctualMs)) return false;
-  if (run.lastEnd === null && known === clusterZone && zone !== 'UTC') return true;
-  return isDueIn(zone, isDueIn(known, graceMs) ? punctualMs : graceMs);
 }
 
 /**

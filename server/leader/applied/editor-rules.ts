@@ -25,7 +25,7 @@ import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
 import { hostToAdd } from './local-targets.ts';
 import { needsOf } from './obstacles.ts';
 import { hasSameRequests, hasVisibleSecret, hideSecrets, keepSecrets } from './target-secrets.ts';
-import { definitionWithZones } from './timezones.ts';
+import { definitionWithZones, type Zoned } from './timezones.ts';
 
 /** The id of the author's token or login if the author is only an editor, and null for an operator. */
 export type Editor = string | null;
@@ -42,6 +42,8 @@ export interface Submitted<Kind extends DefinitionKind> {
   /** The host that was added as `from`, because the target has a loopback address. */
   readonly addedHost?: string;
   readonly keptZone?: string | undefined;
+  /** See `AppliedRow.clusterZone`. */
+  readonly clusterZone?: string;
   /** Set in a review if the definition has values that may differ from the stored ones unnoticed. */
   readonly isUncompared?: true;
 }
@@ -64,11 +66,19 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   const isFleetCheck = kind === 'fleet_checks';
   const name = (isFleetCheck ? entryOf(given, 'id')[1] : undefined) ?? entryOf(given, 'name')[1];
   const stored = valueIn(typeof name === 'string' ? state.applied[kind].get(name) : undefined);
-  const { value, errors } = keepSecrets(given, stored, editor !== null, isFleetCheck, isReview);
+  const { value: written, errors } = keepSecrets(given, stored, editor !== null, isFleetCheck, isReview);
   if (errors.length > 0) return { ok: false, errors };
-  const parsed = parseAppliedDefinition(kind, value);
+  const parsed = parseAppliedDefinition(kind, written);
   if (!parsed.ok) return parsed;
-  const { definition } = parsed;
+  const zoning = timezone === undefined ? null : { state, owner: `${kind} ${name}`, clusterZone: timezone };
+  const zoned: Zoned<unknown> = zoning ? definitionWithZones(written, stored, zoning) : { value: written };
+  const { value, keptZone } = zoned;
+  const clusterZone = zoned.follows ? timezone : undefined;
+  // Only what is written can be refused, so the warnings are those of `parsed`.
+  const isSame = !zoned.follows && isDeepStrictEqual(value, written);
+  const toStore = isSame ? parsed : parseAppliedDefinition(kind, value, clusterZone);
+  if (!toStore.ok) return toStore;
+  const { definition } = toStore;
   const addedHost = kind === 'targets' && hostToAdd(state, definition as Target, value, through);
   if (addedHost) {
     const local = { ...(given as object), [entryOf(given, 'from')[0]]: { select: { node: addedHost } } };
@@ -76,22 +86,6 @@ export function parseSubmitted<Kind extends DefinitionKind>(
     return result.ok ? { ...result, definition: { ...result.definition, addedHost } } : result;
   }
   const before = state.applied[kind].get(definition.name);
-  const zoned =
-    timezone === undefined ? { value: given } : definitionWithZones(given, valueIn(before), timezone);
-  const { keptZone } = zoned;
-  if (!isDeepStrictEqual(zoned.value, given)) {
-    const result = parseSubmitted(
-      state,
-      kind,
-      zoned.value,
-      editor,
-      isForPage,
-      undefined,
-      undefined,
-      isReview,
-    );
-    return result.ok ? { ...result, definition: { ...result.definition, keptZone } } : result;
-  }
   // A secret that an editor writes out always counts as new. Otherwise the answer would confirm a guess.
   const isComparable = before !== undefined && (editor === null || !hasVisibleSecret(given));
   const compared = (each: unknown) => (isReview && each ? hideSecrets(each, false) : each);
@@ -126,6 +120,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
       isForPage,
       marks,
       keptZone,
+      ...(clusterZone && { clusterZone }),
       ...(before && isReview && !isDeepStrictEqual(compared(given), given) && { isUncompared: true }),
     },
   };

@@ -24,7 +24,7 @@ import { joinNames } from '../../../proto/wording/join-names.ts';
 import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { hideSecrets, withStoredSecrets } from './notify-secrets.ts';
-import { keptZoneText, refuseAbbreviations, withZones } from './timezones.ts';
+import { keptZoneText, refuseAbbreviations, withZones, type Zoning } from './timezones.ts';
 
 export const takenOverText = 'the web page can no longer change a definition that a file takes over';
 
@@ -59,7 +59,7 @@ interface PlanOptions {
  * invalid key.
  */
 export function planNotify(
-  state: Pick<State, 'appliedNotify' | 'pageReceivers' | 'level'>,
+  state: Pick<State, 'appliedNotify' | 'pageReceivers' | 'level'> & Zoning['state'],
   source: string,
   { prune, datacenter, isForPage = false, timezone = 'UTC', known }: PlanOptions,
 ): NotifyPlan {
@@ -80,7 +80,8 @@ export function planNotify(
     return { block: null, changes: changesOf(stored, {}), unchanged: 0, warnings: [] };
   const valid = validated(isRecord(submitted) ? withSecrets(submitted, known ?? stored) : submitted);
   refuseAbbreviations({ notify: valid });
-  const { value: routes, keptZone } = withZones(valid.routes ?? [], stored.routes ?? [], timezone);
+  const zoning = { state, owner: 'routes', clusterZone: timezone };
+  const { value: routes, keptZone } = withZones(valid.routes ?? [], stored.routes ?? [], zoning);
   const given = valid.routes ? validated({ ...valid, routes }) : valid;
   const givenParts = partsOf(given);
   if (givenParts.size === 0)

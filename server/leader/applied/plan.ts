@@ -231,8 +231,8 @@ export function commandOf(
   };
 }
 
-function putOf({ kind, source, definition, before }: Given): PutDefinition {
-  const common = { kind, name: definition.name, source };
+function putOf({ kind, source, definition, before, clusterZone }: Given): PutDefinition {
+  const common = { kind, name: definition.name, source, ...(clusterZone && { clusterZone }) };
   if (kind === 'fleet_checks') return { ...common, select: definition.select };
   const { meta, title } = definition;
   const described = { meta, ...(title && { title }) };

@@ -16,6 +16,7 @@ import {
   appliedPageSchema,
 } from '../../../proto/schema/status-page-settings.ts';
 import { entriesOfNode, stillPublishedText } from '../../../proto/status-page/published-nodes.ts';
+import { zoneOf } from '../../../proto/time/zone-rule.ts';
 import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import { storedPage } from '../../state/fsm/applied/state.ts';
 import type { State } from '../../state/fsm/state.ts';
@@ -23,7 +24,7 @@ import { entryOf } from './editor-keys.ts';
 import { type NoticeMove, planNoticeMoves, whyNotPosted } from './notice-handover.ts';
 import { takenOverText } from './notify-plan.ts';
 import type { Plan } from './plan.ts';
-import { refuseAbbreviations } from './timezones.ts';
+import { refuseAbbreviations, type Zoning, zoneToStore } from './timezones.ts';
 
 type PageState = Pick<State, 'appliedStatusPage' | 'statusKeysOfPage'>;
 
@@ -45,11 +46,11 @@ export interface StatusPagePlan {
  * begins with the invalid key.
  */
 export function planStatusPage(
-  state: PageState & Pick<State, 'customerNotices'>,
+  state: PageState & Pick<State, 'customerNotices'> & Zoning['state'],
   submitted: string | undefined,
   prune: boolean,
   isForPage = false,
-  clusterZone?: string,
+  clusterZone = 'UTC',
 ): StatusPagePlan {
   const { appliedStatusPage, statusKeysOfPage } = state;
   if (submitted === undefined)
@@ -67,10 +68,11 @@ export function planStatusPage(
   refuseAbbreviations({ status_page: given });
   const kept = Object.entries(storedPage(state)).filter(([key]) => !prune || statusKeysOfPage.includes(key));
   const block: AppliedPage = { ...Object.fromEntries(kept), ...given };
-  // As in `timezones.ts`: new times are stored with the cluster's zone, and stored times keep theirs.
   const stored = storedPage(state);
-  const timezone = block.timezone ?? (hasTimeWithoutZone(stored) ? stored.timezone : clusterZone);
-  if (hasTimeWithoutZone(given) && !isForPage && timezone !== undefined) block.timezone = timezone;
+  const before = hasTimeWithoutZone(stored) ? stored : undefined;
+  const written = block.timezone ?? zoneToStore(before, { state, owner: 'status_page', clusterZone });
+  if (hasTimeWithoutZone(given) && !isForPage && written !== undefined) block.timezone = written;
+  const timezone = zoneOf('status page', { written, ofCluster: clusterZone });
   if (isForPage && given.incidents) delete block.incidents;
   const statusKeys = editablePageKeys.filter((key) =>
     key in given ? isForPage : statusKeysOfPage.includes(key),

@@ -1,46 +1,99 @@
 /**
- * A time of day that names no zone is stored with the zone of the cluster. So a file means the same wherever it
- * is applied, and exports, agents and the web page need no further rule. A stored time never moves by itself:
- * while it is written the same, it keeps its zone, which is UTC if none is stored.
+ * Prepares the time zones of what is submitted. A time is stored as it is written, with two exceptions, in which
+ * it gets a zone. A time from before the upgrade keeps the zone that it has, until its time or zone is edited.
+ * And until the upgrade is finalized, a new time gets the zone of the cluster, as the previous release expects.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { abbreviationsIn } from '../../../proto/time/zone-names.ts';
 import { formatPath } from '../../../proto/wording/key-path.ts';
-import { checksOf, entryOf } from './editor-keys.ts';
+import {
+  fieldOf,
+  keptZoneKey,
+  mapScheduled,
+  storesUnwrittenZones,
+  timeOf,
+  writtenZoneOf,
+  type ZonesState,
+} from '../../state/fsm/applied/zones.ts';
+import { type RuledState, ruleOf } from '../../state/fsm/former-rules.ts';
+
+export interface Zoning {
+  readonly state: Readonly<ZonesState & RuledState>;
+  /** See `keptZoneKey`. */
+  readonly owner: string;
+  readonly clusterZone: string;
+}
 
 export interface Zoned<Value> {
   readonly value: Value;
+  /** Whether a time is left without a zone, and so follows the cluster. */
+  readonly follows?: boolean;
   /** The zone that a time has kept although the cluster has another one. */
   readonly keptZone?: string | undefined;
 }
 
-/** Gives a zone to each of the `entries` that has a time. `stored` are the entries that they replace. */
+/** Returns the zone to store with a time that names none. `before` is the stored entry with the same time. */
+export function zoneToStore(before: unknown, { state, owner, clusterZone }: Zoning): string | undefined {
+  if (!ruleOf(state, storesUnwrittenZones)())
+    return before === undefined ? clusterZone : writtenZoneOf(before);
+  return state.keptZones.has(keptZoneKey(owner, before)) ? writtenZoneOf(before) : undefined;
+}
+
+/** Prepares routes, checks or a cron job. `stored` are the entries that they replace. */
 export function withZones<Entry>(
   entries: readonly Entry[],
   stored: readonly unknown[],
-  clusterZone: string,
+  zoning: Zoning,
 ): Zoned<Entry[]> {
-  let keptZone: string | undefined;
+  const isUnwritten = (entry: Entry) => timeOf(entry) !== '' && writtenZoneOf(entry) === undefined;
+  if (!entries.some(isUnwritten)) return { value: [...entries] };
+  const counterparts = counterpartsOf(entries, stored);
   const value = entries.map((entry, at) => {
-    const time = timeOf(entry);
-    if (time.every((each) => each == null) || zoneOf(entry) !== undefined) return entry;
-    const before = [stored[at], ...stored].find((each) => isDeepStrictEqual(timeOf(each), time));
-    const timezone = before === undefined ? clusterZone : zoneOf(before);
-    if ((timezone ?? 'UTC') !== clusterZone) keptZone = timezone ?? 'UTC';
-    return timezone === undefined ? entry : { ...entry, [entryOf(entry, 'timezone')[0]]: timezone };
+    const timezone = isUnwritten(entry) && zoneToStore(counterparts[at], zoning);
+    return timezone ? { ...entry, [fieldOf(entry, 'timezone')[0]]: timezone } : entry;
   });
-  return { value, keptZone };
+  const follows = ruleOf(zoning.state, storesUnwrittenZones)() && value.some(isUnwritten);
+  const keptZone = value
+    .filter((_, at) => isUnwritten(entries[at]!))
+    .map((entry) => writtenZoneOf(entry) ?? (follows ? zoning.clusterZone : 'UTC'))
+    .find((timezone) => timezone !== zoning.clusterZone);
+  return { value, follows, keptZone };
 }
 
 /** The same for a fleet check, a cron job, or the checks of a target. */
-export function definitionWithZones(given: unknown, stored: unknown, clusterZone: string): Zoned<unknown> {
-  const [key, checks] = checksOf(given);
-  const isTarget = checks.length > 0;
-  const { value, keptZone } = isTarget
-    ? withZones(checks, checksOf(stored)[1], clusterZone)
-    : withZones([given], [stored], clusterZone);
-  return { value: isTarget ? { ...(given as object), [key]: value } : value[0], keptZone };
+export function definitionWithZones(given: unknown, stored: unknown, zoning: Zoning): Zoned<unknown> {
+  const [, checks = [stored]] = fieldOf(stored, 'checks');
+  let zoned: Zoned<unknown[]> | undefined;
+  const value = mapScheduled(given, (entries) => {
+    zoned = withZones(entries, checks as unknown[], zoning);
+    return zoned.value;
+  });
+  return { ...zoned, value };
+}
+
+const withoutZone = (entry: unknown) => ({ ...Object(entry), [fieldOf(entry, 'timezone')[0]]: null });
+
+/** What two versions of an entry have in common, from the most to the least certain. */
+const likenesses: ReadonlyArray<(entry: unknown) => unknown> = [
+  (entry) => entry,
+  withoutZone,
+  (entry) => [timeOf(entry), writtenZoneOf(entry)],
+  timeOf,
+];
+
+/** Routes have no names, and several may have the same hours. No stored entry passes its zone to two entries. */
+function counterpartsOf(entries: readonly unknown[], stored: readonly unknown[]): unknown[] {
+  const left = new Set(stored);
+  const found: unknown[] = [];
+  for (const keyOf of likenesses) {
+    for (const [at, entry] of entries.entries()) {
+      const key = keyOf(entry);
+      found[at] ??= left.values().find((each) => isDeepStrictEqual(keyOf(each), key));
+      left.delete(found[at]);
+    }
+  }
+  return found;
 }
 
 /** Throws BAD_REQUEST if one of these submitted blocks has an abbreviation as a zone. */
@@ -50,13 +103,5 @@ export function refuseAbbreviations(blocks: Parameters<typeof abbreviationsIn>[0
 }
 
 export function keptZoneText(keptZone: string): string {
-  return `keeps the time zone ${keptZone}, with which it was stored, although the cluster has another one: write the \`timezone\` that you mean`;
-}
-
-function timeOf(entry: unknown): unknown[] {
-  return ['cron', 'hours', 'weekdays'].map((key) => entryOf(entry, key)[1]);
-}
-
-function zoneOf(entry: unknown): string | undefined {
-  return (entryOf(entry, 'timezone')[1] ?? undefined) as string | undefined;
+  return `keeps the time zone ${keptZone}, with which it was stored before the upgrade, although the cluster has another one: write the \`timezone\` that you mean`;
 }

@@ -5,10 +5,14 @@ import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { shortenedText } from '../../../proto/schema/bounded.ts';
 import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
 import { openText } from '../../../proto/schema/notify/audience.ts';
+import { abbreviationError, abbreviationsIn } from '../../../proto/time/zone-names.ts';
+import { formatPath } from '../../../proto/wording/key-path.ts';
 import { unreadableText } from '../../state/fsm/applied/definitions.ts';
-import type { AppliedRow } from '../../state/fsm/applied/state.ts';
+import { type AppliedRow, storedPage } from '../../state/fsm/applied/state.ts';
 import type { WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
+import type { State } from '../../state/fsm/state.ts';
+import { appliedBlock } from '../applied/receiver-plan.ts';
 import { noRules, openReceivers } from '../applied/who-is-told.ts';
 import type { LeaderContext } from '../context.ts';
 import { draftOf } from './find-warnings.ts';
@@ -19,10 +23,24 @@ export function* findDefinitionWarnings(leader: LeaderContext): Work<WarningDraf
   const definitions = rows.flatMap((row) => parsedOrNull(row.kind, row) ?? []);
   for (const name of openReceivers(leader.notify.config() ?? noRules, definitions))
     texts.push(`A definition names "${name}", so ${openText(name)}.`);
+  texts.push(...storedAbbreviations(leader.state()));
   if (texts.length === 0) return [];
   const { isOpen: _, ...draft } = draftOf(leader, 'config', 'definitions', leader.id);
   // Every leader must arrive at the same text, because another text is a new warning.
   return [{ ...draft, output: shortenedText.parse(texts.sort().join('\n')) }];
+}
+
+function storedAbbreviations(state: Readonly<State>): string[] {
+  const inBlocks = abbreviationsIn({ notify: appliedBlock(state), status_page: storedPage(state) });
+  const silences = [...state.silences.values()].filter(({ recurring }) => !recurring?.isInClusterZone);
+  return [
+    ...inBlocks.map(({ path, message }) => [`The applied ${formatPath(path)}`, message]),
+    ...silences.map(({ id, recurring }) => [
+      `The zone of the silence ${id}`,
+      abbreviationError(recurring?.timezone),
+    ]),
+    ['The time zone on the page Notifications', abbreviationError(state.messageSettings?.timezone)],
+  ].flatMap(([subject, message]) => (message ? `${subject} is in use, but ${message}.` : []));
 }
 
 function mistakeOf(row: AppliedRow): string {

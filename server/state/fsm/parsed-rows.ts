@@ -8,6 +8,7 @@ import {
 export interface SourceRow {
   readonly source: string;
   readonly isRestricted?: true;
+  readonly clusterZone?: string;
   readonly predatesSecrecy?: true;
 }
 
@@ -22,7 +23,7 @@ export function parsedOrNull<Kind extends DefinitionKind>(
   row: SourceRow,
 ): AppliedDefinitions[Kind] | null {
   if (!parsedRows.has(row)) {
-    const parsed = parseAppliedDefinition(kind, JSON.parse(row.source));
+    const parsed = parseAppliedDefinition(kind, JSON.parse(row.source), row.clusterZone);
     const isRestricted = kind === 'targets' && row.isRestricted;
     let definition = parsed.ok ? parsed.definition : null;
     if (definition && row.predatesSecrecy && 'exemption' in definition)

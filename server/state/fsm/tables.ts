@@ -6,6 +6,7 @@
 import { aclTable } from './acl/table.ts';
 import { prunedTable } from './applied/pruned-table.ts';
 import { appliedTable } from './applied/table.ts';
+import { zonesTable } from './applied/zones.ts';
 import { responseTimesTable } from './availability/response-times.ts';
 import { availabilityTable } from './availability/table.ts';
 import { listedNodesTable } from './catalog/listed-nodes.ts';
@@ -72,6 +73,7 @@ export const tableList = [
   keysTable,
   problemsTable,
   appliedTable,
+  zonesTable,
   // This table comes after the applied definitions, because a restore erases the rows of those that are back.
   prunedTable,
   // This table comes after the problems table, which decides whether a removed node is expected back.

@@ -44,6 +44,7 @@ export const leaderCommands = [
     'notify.save',
     'notify.linkKey',
     'cluster.timezone',
+    'zones.follow',
     'restart.expire',
     'pruned.expire',
   ],

@@ -142,6 +142,15 @@ export const applied = z.object({
         .describe('The first 100, each with the names of its receivers.'),
     })
     .describe('The open problems that the new `notify` routes to other receivers.'),
+  Timezone: text.optional().describe('The time zone of the cluster afterwards.'),
+  Moved: z
+    .object({
+      From: text.describe('The time zone of the cluster until now.'),
+      Count: count,
+      Names: z.array(text).describe('The first 100.'),
+    })
+    .optional()
+    .describe('Set if the time zone of the cluster changes: what names no zone, and so follows it.'),
   Offset: count.describe('Of the event `definitions.applied`; 0 if nothing was written.'),
 });
 export type ApiApplyResult = JsonOf<typeof applied>;

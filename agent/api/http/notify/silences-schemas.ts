@@ -53,6 +53,10 @@ export const silence = z.object({
   For: text,
   Cron: text,
   Timezone: text,
+  InClusterZone: z
+    .boolean()
+    .optional()
+    .describe('Set if no zone was given, so that `Timezone` follows the cluster.'),
   End: text,
   ActiveUntil: text.describe("End of the silence that applies now, or ''."),
   Next: text.describe("Start of the next one, or ''."),

@@ -12,6 +12,7 @@ import type { SilenceDraft, SilenceStatus } from '../../../../proto/schema/rpc/s
 import { formatDuration } from '../../../../proto/time/duration.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { zoneError } from '../../../../proto/time/zone-names.ts';
+import { zoneOf } from '../../../../proto/time/zone-rule.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import { clusterTimezone } from '../events/periods.ts';
@@ -176,13 +177,21 @@ async function parseSilence(request: ApiRequest, context: RouteContext, id: stri
     match: { ...names, labels },
     startWallMs,
     durationMs: Math.round(durationMs),
-    recurring: cron === '' ? null : { cron, timezone: timezone || (await clusterTimezone(rpc)), endWallMs },
+    recurring: cron === '' ? null : { cron, ...(await zoneFields(timezone, rpc)), endWallMs },
   };
   return {
     silence,
     ...(maintenance && { isMaintenance: true }),
     ...(announcement !== '' && { announcement }),
   };
+}
+
+async function zoneFields(written: string, rpc: RouteContext['rpc']) {
+  const timezone = zoneOf('silence', {
+    written,
+    ofCluster: written ? undefined : await clusterTimezone(rpc),
+  });
+  return { timezone, ...(!written && { isInClusterZone: true as const }) };
 }
 
 function timeOf(name: string, text: string): number | null {
@@ -214,6 +223,7 @@ function silenceJson({ match, recurring, ...silence }: SilenceStatus): ApiSilenc
     For: formatDuration(silence.durationMs),
     Cron: recurring?.cron ?? '',
     Timezone: recurring?.timezone ?? '',
+    ...(recurring?.isInClusterZone && { InClusterZone: true }),
     End: isoTime(recurring?.endWallMs ?? null),
     ActiveUntil: isoTime(silence.activeUntilWallMs),
     Next: isoTime(silence.nextWallMs),

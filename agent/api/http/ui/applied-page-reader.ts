@@ -14,7 +14,9 @@ export interface AppliedSource {
   readonly logo?: string | undefined;
   readonly logoId?: string;
   readonly notices: readonly Notice[];
-  /** Changes when `source` or `notices` does. */
+  /** The time zone of the cluster. */
+  readonly timezone?: string;
+  /** Changes when `source`, `notices` or `timezone` does. */
   readonly version: string;
   /** True if no server with a current state has answered. The other fields are then those of the last answer. */
   readonly isStale: boolean;

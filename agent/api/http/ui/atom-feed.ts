@@ -2,7 +2,7 @@
 import escapeHtml from 'escape-html';
 import { Feed } from 'feed';
 import { Calendar } from '../../../../proto/time/period.ts';
-import type { StatusPageConfig } from '../../../config/status-page-config.ts';
+import type { ZonedPage } from '../../../config/status-page-config.ts';
 import type { FeedEntry } from './feed-entries.ts';
 
 /**
@@ -15,7 +15,7 @@ const origin = 'https://relative.invalid/';
 const notInXml = /[^\t\n\r -\uD7FF\uE000-\uFFFD\u{10000}-\u{10FFFF}]/gu;
 
 export function atomFeed(
-  { title, timezone }: Pick<StatusPageConfig, 'title' | 'timezone'>,
+  { title, timezone }: Pick<ZonedPage, 'title' | 'timezone'>,
   entries: readonly FeedEntry[],
 ): string {
   const calendar = new Calendar(timezone);

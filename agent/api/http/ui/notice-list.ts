@@ -5,7 +5,7 @@ import { fileNoticeId } from '../../../../proto/status-page/notice-id.ts';
 import { inPageOrder } from '../../../../proto/status-page/notice-state.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { Calendar, hasZone } from '../../../../proto/time/period.ts';
-import type { StatusPageConfig } from '../../../config/status-page-config.ts';
+import type { ZonedPage } from '../../../config/status-page-config.ts';
 
 export class NoticeList {
   /**
@@ -15,7 +15,7 @@ export class NoticeList {
   #changedWallMs: Map<string, number> | null = null;
 
   /** Returns the entries of files and the `stored` ones of the servers, in the order of the page. */
-  build(config: StatusPageConfig, stored: readonly Notice[], isStale: boolean, nowWallMs: number): Notice[] {
+  build(config: ZonedPage, stored: readonly Notice[], isStale: boolean, nowWallMs: number): Notice[] {
     const all = [...this.#fromFiles(config, isStale, nowWallMs), ...stored];
     // A notice that `apply --for-page` has posted replaces its copy in a file.
     return inPageOrder([...new Map(all.map((entry) => [entry.ID, entry])).values()], nowWallMs).map(
@@ -27,7 +27,7 @@ export class NoticeList {
     );
   }
 
-  #fromFiles({ notices, timezone }: StatusPageConfig, isStale: boolean, nowWallMs: number): Notice[] {
+  #fromFiles({ notices, timezone }: ZonedPage, isStale: boolean, nowWallMs: number): Notice[] {
     const calendar = new Calendar(timezone);
     const withZone = (time: string) =>
       time === '' || hasZone(time) ? time : isoTime(calendar.parse(time, nowWallMs));

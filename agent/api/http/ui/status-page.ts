@@ -11,7 +11,12 @@ import type { Availability, StatusPage } from '../../../../proto/schema/status-p
 import { readLogo } from '../../../../proto/status-page/logo.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { Calendar } from '../../../../proto/time/period.ts';
-import { type StatusPageConfig, withAppliedPage } from '../../../config/status-page-config.ts';
+import {
+  type StatusPageConfig,
+  withAppliedPage,
+  withPageZone,
+  type ZonedPage,
+} from '../../../config/status-page-config.ts';
 import { ResponseCache } from '../consul/response-cache.ts';
 import { type Days, daysSince, readAvailability } from '../events/history.ts';
 import { compress } from '../json/json-body.ts';
@@ -178,7 +183,7 @@ async function feed(
 }
 
 async function readNotices(
-  config: StatusPageConfig,
+  config: ZonedPage,
   context: RouteContext,
   applied: AppliedSource,
   withPast = false,
@@ -189,8 +194,9 @@ async function readNotices(
   return { notices, isComplete: announced !== undefined, unlisted: announced?.unlisted };
 }
 
-function configOf({ config }: RouteContext, { source, logo }: AppliedSource): StatusPageConfig {
-  return withAppliedPage(config().statusPage, { ...JSON.parse(source || '{}'), logo });
+function configOf({ config }: RouteContext, { source, logo, timezone }: AppliedSource): ZonedPage {
+  const page = withAppliedPage(config().statusPage, { ...JSON.parse(source || '{}'), logo });
+  return withPageZone(page, timezone);
 }
 
 /** Throws NOT_FOUND if it is certain that there is no page. */

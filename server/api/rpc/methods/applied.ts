@@ -14,6 +14,7 @@ import { sortedBy, sortKeyOf } from '../../../../proto/wording/node-title.ts';
 import { announceDelayMs, workIndex, workOf } from '../../../leader/applied/agent-work.ts';
 import { cronJobStatus, pingCommand } from '../../../leader/applied/cron-jobs.ts';
 import { effectsOf } from '../../../leader/applied/effects.ts';
+import { exportedSource } from '../../../leader/applied/job-zone.ts';
 import { findUnknownNames } from '../../../leader/applied/notify-effects.ts';
 import { exportedNotify } from '../../../leader/applied/notify-secrets.ts';
 import { commandOf, planApply, planRemoval, storedAuthorOf } from '../../../leader/applied/plan.ts';
@@ -39,7 +40,7 @@ import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import { sortedEntries } from '../../../state/fsm/table.ts';
 import { requireOwnNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, localRead, type MethodRequest } from '../method.ts';
-import { prepareNotify, timezoneAfter } from './apply-notify.ts';
+import { prepareNotify, timezoneAfter, zoneMoveOf } from './apply-notify.ts';
 import { leaderTasksOf, untilStopped } from './context.ts';
 import { publishedNotice } from './customer-notices.ts';
 import { authorOf, lossesOf } from './definitions.ts';
@@ -56,6 +57,7 @@ import {
   requireUnexposed,
   sourceFor,
 } from './editor-access.ts';
+import { followTimezoneNow } from './follow-timezone-now.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
 import { servedPage } from './status-settings.ts';
 import { testChanges } from './test-changes.ts';
@@ -81,6 +83,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
       const { context, consensus } = request;
       const { fsm, raftNode } = consensus;
       const editor = isReview(params, request) ? null : editorOf(request);
+      const timezone = timezoneAfter(params, request);
       const plan = await runSliced(
         context.clock,
         planApply(
@@ -90,7 +93,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
           editor,
           params.isForPage,
           params.through,
-          timezoneAfter(params, request),
+          timezone,
           isReview(params, request),
         ),
       );
@@ -101,7 +104,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
         editor === null ? params.statusPage : undefined,
         prune,
         params.isForPage,
-        context.notify.timezone(),
+        timezone,
       );
       const unknownOnPage = await runSliced(
         context.clock,
@@ -112,6 +115,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
       const pruning = prune ? ruleOf(fsm.state, pruneField)(editor) : {};
       const shown = [...(await changesFor(editor, changes, request)), ...notify.changes, ...page.changes];
       const wallMs = context.clock.wallMs();
+      const zoneMove = zoneMoveOf(notify, plan, page.source, timezone, request);
       const answer = {
         changes: withReturns(fsm.state, shown, {
           changed: plan.changed,
@@ -134,6 +138,8 @@ export const appliedMethods = defineMethods(appliedRpc, {
         ],
         unchanged: plan.given.length - plan.changed.length + notify.unchanged + page.unchanged,
         rerouted: notify.rerouted,
+        timezone,
+        ...(zoneMove && { zoneMove }),
       };
       if (dryRun || answer.changes.length === 0) return { ...answer, offset: 0 };
       request.authorize();
@@ -155,6 +161,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
       for (const { id, revision, content } of page.notices)
         if (content === null)
           await raftNode.propose({ kind: 'customerNotice.put', id, revision, author, content });
+      if (zoneMove) await followTimezoneNow(request);
       return { ...answer, offset: event };
     },
   },
@@ -169,10 +176,10 @@ export const appliedMethods = defineMethods(appliedRpc, {
       const readable = rows.filter(([, { kind }]) => editor === null || kind !== 'fleet_checks');
       const definitions = await runSliced(
         context.clock,
-        mapSliced(readable, ([, { kind, source }]) => ({
-          kind,
-          source: withSecrets ? source : sourceFor(editor, source),
-        })),
+        mapSliced(readable, ([, row]) => {
+          const source = exportedSource(consensus.fsm.state, row);
+          return { kind: row.kind, source: withSecrets ? source : sourceFor(editor, source) };
+        }),
       );
       if (editor !== null) return { definitions, notify: '', isPartial: true };
       const { appliedNotify, appliedStatusPage } = consensus.fsm.state;
@@ -193,6 +200,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
       const { state } = consensus.fsm;
       return {
         ...servedPage(state, logoId),
+        timezone: context.notify.timezone(),
         notices: Array.from(state.customerNotices.values(), publishedNotice),
       };
     },

@@ -12,6 +12,7 @@ import { unroutedSeverity, unroutedText } from '../../../../proto/schema/notify/
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import type { Rerouted } from '../../../../proto/schema/rpc/applied.ts';
+import type { ZoneMove } from '../../../../proto/schema/rpc/zone-move.ts';
 import {
   findRerouted,
   findUnknownRouteNames,
@@ -26,21 +27,49 @@ import { notifyWithPruned } from '../../../leader/applied/pruned.ts';
 import { appliedBlock } from '../../../leader/applied/receiver-plan.ts';
 import { uncomparedWarnings } from '../../../leader/applied/takeover.ts';
 import { findLosses, noRules, type Rules } from '../../../leader/applied/who-is-told.ts';
+import { findMoved } from '../../../leader/applied/zone-moves.ts';
+import { storesUnwrittenZones } from '../../../state/fsm/applied/zones.ts';
+import { ruleOf } from '../../../state/fsm/former-rules.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import type { MethodRequest } from '../method.ts';
 import { editorOf, isReview } from './editor-access.ts';
 
 const examineTimeoutMs = 3_000;
 
-/** Returns the time zone of the cluster, which the files of this `apply` may set themselves. */
-export function timezoneAfter({ notify = '{}' }: ParamsOf<'fleet.put'>, { context }: MethodRequest): string {
-  const { timezone } = Object(tryParseJson(notify));
-  return typeof timezone === 'string' && isTimezone(timezone) ? timezone : context.notify.timezone();
+/** Returns the time zone that the cluster has after this `apply`, whose files may set or remove it. */
+export function timezoneAfter(params: ParamsOf<'fleet.put'>, request: MethodRequest): string {
+  const { notify } = request.context;
+  if (params.notify === undefined) return notify.timezone();
+  const given = tryParseJson(params.notify);
+  const { timezone } = Object(given);
+  if (typeof timezone === 'string' && isTimezone(timezone)) return timezone;
+  const isRemoved = given === useFiles || prunesRules(params, request);
+  return notify.timezoneWith(isRemoved ? undefined : appliedBlock(request.consensus.fsm.state).timezone);
+}
+
+/** An editor's `prune` leaves the rules alone. */
+function prunesRules(params: ParamsOf<'fleet.put'>, request: MethodRequest): boolean {
+  return params.prune && (isReview(params, request) || editorOf(request) === null);
+}
+
+/** Returns what moves if the plans give the cluster another time zone. `page` is the JSON of the status page. */
+export function zoneMoveOf(
+  { block }: NotifyPlan,
+  others: Plan,
+  page: string,
+  timezone: string,
+  { context: { notify }, consensus: { fsm } }: MethodRequest,
+): ZoneMove | undefined {
+  const from = notify.timezone();
+  if (from === timezone) return undefined;
+  const ofBlock = block && ruleOf(fsm.state, storesUnwrittenZones)() ? notify.configOf(block) : null;
+  const { routes } = (block === null ? notify.configInFiles() : ofBlock) ?? noRules;
+  return { from, ...findMoved(fsm.state, others, routes, page) };
 }
 
 /**
  * Returns what an `apply` changes in `notify`, and with which effects. Rejects with BAD_REQUEST for invalid
- * rules. An editor's `prune` leaves the rules alone.
+ * rules.
  */
 export async function prepareNotify(
   params: ParamsOf<'fleet.put'>,
@@ -49,7 +78,7 @@ export async function prepareNotify(
 ): Promise<NotifyPlan & { rerouted: Rerouted }> {
   const { context, consensus, caller } = request;
   const { isForPage = false } = params;
-  const prune = params.prune && (isReview(params, request) || editorOf(request) === null);
+  const prune = prunesRules(params, request);
   const { clock, datacenter, notify } = context;
   const { state } = consensus.fsm;
   const current = notify.config();

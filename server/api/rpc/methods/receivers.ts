@@ -39,6 +39,7 @@ import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askServers } from './apply-notify.ts';
 import { authorOf, callerText, proposeAs } from './definitions.ts';
+import { followTimezoneNow } from './follow-timezone-now.ts';
 import { testReceiver } from './notify.ts';
 
 const read = { access: 'operator:write', ...leaderRead } as const;
@@ -145,6 +146,7 @@ export const receiverMethods = defineMethods(receiversRpc, {
       if (mistake) throw new ExpectedError('BAD_REQUEST', `the time zone ${mistake}`);
       const { by = '' } = given;
       await proposeAs(request, by, { kind: 'notify.settings', pageUrl, timezone });
+      await followTimezoneNow(request);
       context.logger.info(
         `${callerText(request, by)} has set the link in messages to "${pageUrl}", and their time zone to "${timezone}"`,
       );

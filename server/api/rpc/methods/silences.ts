@@ -14,7 +14,9 @@ import type { Silence, SilenceDraft } from '../../../../proto/schema/rpc/silence
 import { hostSilenceLimits, silenceRpc } from '../../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../../proto/time/cron.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
+import { storesUnwrittenZones } from '../../../state/fsm/applied/zones.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
+import { ruleOf } from '../../../state/fsm/former-rules.ts';
 import { activeUntil, matchesSubject, statusOf } from '../../../state/fsm/silences/match.ts';
 import { nodesOf, silenceSubjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../../state/fsm/state.ts';
@@ -36,7 +38,8 @@ export const silenceMethods = defineMethods(silenceRpc, {
     },
     ...idempotentWrite,
     readBarrier: 'default',
-    handle: async ({ silence, isMaintenance, announcement = '', seen }, request) => {
+    handle: async ({ silence: given, isMaintenance, announcement = '', seen }, request) => {
+      const silence = withZone(given, request);
       requireSilenceId(silence.id);
       const { clock } = request.context;
       const { fsm } = request.consensus;
@@ -111,6 +114,13 @@ export const silenceMethods = defineMethods(silenceRpc, {
     },
   },
 });
+
+/** The previous release cannot move a silence, so until the upgrade is finalized the zone counts as written. */
+function withZone(silence: SilenceDraft, { consensus }: MethodRequest): SilenceDraft {
+  if (silence.recurring === null || ruleOf(consensus.fsm.state, storesUnwrittenZones)()) return silence;
+  const { isInClusterZone: _, ...recurring } = silence.recurring;
+  return { ...silence, recurring };
+}
 
 const revisions = new WeakMap<Silence, string>();
 

@@ -66,6 +66,8 @@ const putDefinition = named.extend({
   select: appliedSelector.exactOptional(),
   /** Set for a target. */
   detection: detectionTimes.exactOptional(),
+  /** See `AppliedRow.clusterZone`. */
+  clusterZone: boundedName.exactOptional(),
   /** The catalog node to create. Set for a cron job and for a target (a host or URL without an agent). */
   node: z
     .object({
@@ -189,7 +191,7 @@ export function storeDefinitions(
     deleteNode(change, catalog.node(name)!, 'operator');
   }
   for (const definition of body.put) {
-    const { kind, name, source, select, detection, schedule } = definition;
+    const { kind, name, source, select, detection, clusterZone, schedule } = definition;
     wakeAgents(change, definition);
     state.applied[kind].set(name, {
       kind,
@@ -198,6 +200,7 @@ export function storeDefinitions(
       revision: index,
       ...(select && { select }),
       ...(detection && { detection }),
+      ...(clusterZone && { clusterZone }),
       ...origin(definition),
     });
     putNode(change, definition, body.datacenter);
@@ -298,7 +301,7 @@ export function putNode(
   }
 }
 
-function wakeAgents({ state, catalog, index }: AppliedChange, { kind, name }: Named): void {
+export function wakeAgents({ state, catalog, index }: AppliedChange, { kind, name }: Named): void {
   if (kind === 'fleet_checks') catalog.indexes.change(workTopics('')[0], index);
   if (kind !== 'targets') return;
   for (const node of state.targetAgents.get(name) ?? []) catalog.indexes.change(workTopics(node)[1], index);

@@ -64,7 +64,7 @@ export function restoreApplied(
       setAgents(state, target, [...new Set(agents)]);
   }
   for (const name of runsBefore.keys()) setCronRun(state, name, null);
-  for (const { name, source } of state.applied.cron_jobs.values()) {
+  for (const { name, source, clusterZone } of state.applied.cron_jobs.values()) {
     // Treat a cron job that exists only in the snapshot as newly created. The snapshot lacks the runs since
     // it was taken, so with its saved deadline the job would be late at once.
     const { secret, lastEnd, past, remoteHost, isPaused } = saved.cronRuns.get(name)!;
@@ -72,6 +72,8 @@ export function restoreApplied(
     const kept = { past, ...(remoteHost !== undefined && { remoteHost }) };
     const pause = isPaused && catalog.check(name, nodeMaintenance) !== undefined && { isPaused };
     const run = runsBefore.get(name) ?? { ...newCronRun(name, secret, wallMs), lastEnd, ...kept, ...pause };
-    setCronRun(state, name, jobsBefore.get(name)?.source === source ? run : rescheduled(run, wallMs));
+    const before = jobsBefore.get(name);
+    const isSame = before?.source === source && before.clusterZone === clusterZone;
+    setCronRun(state, name, isSame ? run : rescheduled(run, wallMs));
   }
 }

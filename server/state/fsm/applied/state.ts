@@ -51,6 +51,8 @@ export const appliedRow = definitionSource.extend({
   revision: count,
   select: appliedSelector.exactOptional(),
   detection: detectionTimes.exactOptional(),
+  /** Set if the definition has a schedule without a zone: the zone of the cluster. See `zones.ts`. */
+  clusterZone: boundedName.exactOptional(),
   /** Set if the definition belongs to the web page. Otherwise it belongs to a file. */
   isFromPage: z.literal(true).exactOptional(),
   ...editorMarks.shape,
@@ -89,7 +91,10 @@ const pastRun = z.object({
 });
 export type PastRun = Readonly<z.infer<typeof pastRun>>;
 
-/** The time zone by which a job really runs. It holds while the job's definition has the zone `insteadOf`. */
+/**
+ * The time zone by which a job really runs. It holds while the job's definition has no zone, or the zone
+ * `insteadOf`. That is '' if the definition had none when the job reported.
+ */
 export const reportedZone = z.object({ name: boundedName, insteadOf: boundedName });
 
 /** The state of one cron job. Times are Unix milliseconds. */

@@ -4,6 +4,7 @@ import { serverWarningsOf } from '../../../../server/leader/applied/notify-effec
 import { planNotify } from '../../../../server/leader/applied/notify-plan.ts';
 import { exportedNotify } from '../../../../server/leader/applied/notify-secrets.ts';
 import { allRules } from '../../../../server/notify/applied/findings.ts';
+import { emptyState } from '../../../../server/state/fsm/state.ts';
 
 const url = 'https://example.com/SECRET';
 const chat = { name: 'chat', type: 'slack', url } as const;
@@ -28,7 +29,7 @@ const stored = {
   heartbeat: { url },
 };
 const plan = (given: unknown, prune = false, appliedNotify = JSON.stringify(stored)) =>
-  planNotify({ appliedNotify, pageReceivers: new Map(), level: 8 }, JSON.stringify(given), {
+  planNotify({ ...emptyState('log'), appliedNotify }, JSON.stringify(given), {
     prune,
     datacenter: 'dc1',
   });

@@ -108,6 +108,8 @@ function filled(): FsmHarness {
   });
   harness.commit({ kind: 'level.supported', level: commandLevels.supported + 1 });
   harness.commit({ kind: 'cluster.timezone', timezone: 'Europe/Berlin' });
+  // Only an upgrade adds these.
+  harness.fsm.state.keptZones.add('status_page  UTC');
   harness.commit({ kind: 'clock.step', stepMs: 0 });
   harness.commit({ kind: 'server.ban', id: 'id-s2', banned: true });
   harness.commit({

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { atomFeed } from '../../../../../agent/api/http/ui/atom-feed.ts';
 import { feedEntries } from '../../../../../agent/api/http/ui/feed-entries.ts';
 import { NoticeList } from '../../../../../agent/api/http/ui/notice-list.ts';
-import { statusPageOf } from '../../../../../agent/config/status-page-config.ts';
+import { statusPageOf, withPageZone } from '../../../../../agent/config/status-page-config.ts';
 
 type Entries = NonNullable<Parameters<typeof statusPageOf>[0]['incidents']>;
-const pageOf = (incidents: Entries) => statusPageOf({ timezone: 'Europe/Berlin', incidents });
+const pageOf = (incidents: Entries) => withPageZone(statusPageOf({ incidents }), 'Europe/Berlin');
 const at = (time: string) => Date.parse(`2027-01-01T${time}Z`);
 
 test('ongoing entries come first, then the next planned work, then the past', () => {
