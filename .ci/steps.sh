@@ -72,7 +72,7 @@ install_debian() {
 # The programs in `describeWithPeers`, and those that `npm run test:hosts` needs.
 install_peers() {
   install_debian serf nginx redis-server redis-tools monitoring-plugins-basic python3 curl jq bind9-dnsutils haproxy prometheus \
-    prometheus-alertmanager chromium tmux zsh fish mandoc iproute2 nftables faketime strace exim4-daemon-light rpm binutils bindfs \
+    prometheus-alertmanager chromium-headless-shell tmux zsh fish mandoc iproute2 nftables faketime strace exim4-daemon-light rpm binutils bindfs \
     snmpd dovecot-imapd dovecot-pop3d vsftpd slapd postgresql podman runc busybox-static age nats-server apprise newsboat \
     debootstrap systemd-container ansible-core openssh-client openssl procps apt-utils gnupg gpgv default-jdk-headless || return
   command -v consul || .ci/install-consul .rollcall/peers || return

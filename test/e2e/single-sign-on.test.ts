@@ -19,7 +19,7 @@ const screenshots = fileURLToPath(new URL('../../.rollcall/screenshots', import.
 const root = randomUUID();
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 
-describeWithPeers('single sign-on', ['chromium'], () => {
+describeWithPeers('single sign-on', ['chromium-headless-shell'], () => {
   let fleet: TestFleet;
   let servers: TestAgent[];
   let web: TestAgent;

@@ -9,7 +9,7 @@ import { photograph } from './page-checks.ts';
 
 const timeout = 60_000;
 
-describeWithNamespace('the actions of the web page', ['chromium'], () => {
+describeWithNamespace('the actions of the web page', ['chromium-headless-shell'], () => {
   const requested: string[] = [];
   const agent = useIsolatedAgent(({ headers, url }) => {
     requested.push(url);

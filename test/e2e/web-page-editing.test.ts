@@ -16,7 +16,7 @@ import { findBarriers, photograph } from './page-checks.ts';
 const timeout = 120_000;
 const login = `Basic ${btoa('ada:w0rd#1')}`;
 
-describeWithNamespace('editing on the web page', ['chromium'], () => {
+describeWithNamespace('editing on the web page', ['chromium-headless-shell'], () => {
   let browser: Browser;
   let page: Page;
   const errors: string[] = [];

@@ -25,7 +25,7 @@ status_page:
   incidents: [{title: Orders fail, text: We are investigating., start: 2026-01-01T10:00:00Z}]
 `;
 
-describeWithPeers('the web page', ['chromium'], () => {
+describeWithPeers('the web page', ['chromium-headless-shell'], () => {
   let fleet: TestFleet;
   let server: TestAgent;
   let web: TestAgent;

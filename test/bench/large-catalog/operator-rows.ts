@@ -1,13 +1,13 @@
 /**
  * The rows of `run.ts` for the web page and the commands, only for rollcall. `CHROMIUM` is the path of the
- * browser (default: /usr/bin/chromium), and `SCREENSHOTS` a folder for a picture of each view.
+ * browser (default: chromium-headless-shell), and `SCREENSHOTS` a folder for a picture of each view.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { chromium } from 'playwright-core';
+import { launchChromium } from '../../e2e/chromium.ts';
 import { Cluster, host } from '../consul/cluster.ts';
 import { median } from '../support/figures.ts';
 import { Catalog } from './catalog.ts';
@@ -84,8 +84,7 @@ async function commandMs(command: string, { clients }: Cluster): Promise<number>
 /** Each view in a browser with an empty cache. The bytes are those of the bodies, after decompression. */
 async function measureViews(run: Run, selectors: Readonly<Record<string, string>>): Promise<void> {
   const { cluster, durationMs, report } = run;
-  const executablePath = process.env.CHROMIUM ?? '/usr/bin/chromium';
-  const browser = await chromium.launch({ executablePath, args: ['--no-sandbox', '--no-proxy-server'] });
+  const browser = await launchChromium(30_000, process.env.CHROMIUM);
   const leader = await cluster.leader();
   // Starts the measurement of `preload.ts`.
   leader.program.signal('SIGUSR2');

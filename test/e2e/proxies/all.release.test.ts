@@ -16,7 +16,7 @@ const idleMs = 65_000;
 
 describeWithPeers(
   'behind a proxy',
-  ['nginx', 'haproxy', 'traefik', 'caddy', 'apache2', 'openssl', 'chromium'],
+  ['nginx', 'haproxy', 'traefik', 'caddy', 'apache2', 'openssl', 'chromium-headless-shell'],
   () => {
     const { through } = testProxies(setups);
 

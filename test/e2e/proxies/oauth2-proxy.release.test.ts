@@ -8,7 +8,7 @@ import { TestFleet } from '../agents.ts';
 import { launchChromium } from '../chromium.ts';
 import { openPage, submitProviderForms } from '../provider-forms.ts';
 
-describeWithPeers('the page behind oauth2-proxy', ['chromium', 'oauth2-proxy'], () => {
+describeWithPeers('the page behind oauth2-proxy', ['chromium-headless-shell', 'oauth2-proxy'], () => {
   test('reports an expired session, and signs in again', async () => {
     const fleet = await TestFleet.create();
     onTestFinished(() => fleet.stop());

@@ -76,9 +76,8 @@ step('the package is installed, and the operator logs in', async () => {
   token = await host.run(documentedBlock(tutorial, '2. Log in', 'sh'), { user: 'admin' });
   // In the network of the host, the browser sees what it would see through the tunnel.
   const program = `${await mkdtemp(`${tmpdir()}/browser-`)}/chromium`;
-  await writeFile(program, `#!/bin/sh\nexec nsenter --net=${host.networkPath} chromium "$@"\n`, {
-    mode: 0o755,
-  });
+  const script = `#!/bin/sh\nexec nsenter --net=${host.networkPath} chromium-headless-shell "$@"\n`;
+  await writeFile(program, script, { mode: 0o755 });
   browser = await launchChromium(timeout, program);
   page = await browser.newPage({ ignoreHTTPSErrors: true });
   page.setDefaultTimeout(timeout);
