@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../config.schema.json
 # Checks that find a server which accepts connections, but does no work. A `tcp` check would pass.
 # Log in as an ordinary user, and by the same route as the application.
-# `warning_exit_codes: []` is for programs that can call a failure a warning, or print an unrelated WARNING before it.
+# `warning_exit_codes: []` is for programs that can call a failure a warning.
 enable_local_script_checks: true
 
 checks:

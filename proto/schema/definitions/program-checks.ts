@@ -29,7 +29,7 @@ const warningExitCodes = z
   .array(z.int().min(1).max(255))
   .optional()
   .describe(
-    'Exit codes that are a warning. Every other code except 0 is critical. Default: 1, if the first line of the output has the word WARNING, or the program is in the folder of the Nagios plugins.',
+    'Exit codes that are a warning. Every other code except 0 is critical. Default: 1, if the first line of standard output has the word WARNING, or the program is in the folder of the Nagios plugins.',
   );
 
 export const script = checkTypeSchema({
