@@ -6,9 +6,10 @@
 
 import { withoutEnd } from '../proto/text/shorten.ts';
 import { causeOf } from '../proto/wording/check-output.ts';
+import { causeWith } from './findings.ts';
 import type { CheckResult } from './types/check-type.ts';
 
-type Result = Pick<CheckResult, 'status' | 'output'>;
+type Result = Pick<CheckResult, 'status' | 'output' | 'resultCause' | 'details'>;
 
 /**
  * A check has a warning when 5 of its last 20 runs have failed, until 5 in a row have passed without a
@@ -31,12 +32,13 @@ export class FailedRuns {
   #passedInRow = 0;
   #isWarning = false;
   #cause = '';
-  /** The output of the last good run, which may have a warning of its own. */
-  #goodOutput = '';
+  #finding = '';
+  /** The last good run, which may have a warning of its own. Null unless the check has this warning. */
+  #goodRun: Result | null = null;
 
   /** Counts a failed run that is repeated instead of reported. */
-  countRepeated({ output }: Result): void {
-    this.#countFailure(output);
+  countRepeated(result: Result): void {
+    this.#countFailure(result);
     this.#isRepeating = true;
   }
 
@@ -51,23 +53,26 @@ export class FailedRuns {
       this.#hasNewFailure = false;
       return result;
     }
-    if (result.status === 'critical') this.#countFailure(result.output);
-    else this.#countSuccess(result.output, isFirstAttempt);
+    if (result.status === 'critical') this.#countFailure(result);
+    else this.#countSuccess(result, isFirstAttempt);
     if (!this.#isWarning) return result;
     const summary = `${this.#failedCount()} of the last ${this.#failed.length} runs failed: ${this.#cause}`;
+    const { output = '', resultCause } = this.#goodRun ?? {};
     return {
       status: result.status === 'critical' ? 'critical' : 'warning',
-      output: `${summary}\n${this.#goodOutput}`,
+      output: `${summary}\n${output}`,
+      resultCause: causeWith([this.#finding, ...(resultCause?.findings ?? [])], 'poor-answer'),
     };
   }
 
-  #countFailure(output: string): void {
+  #countFailure({ output, resultCause, details }: Result): void {
     this.#hasNewFailure = true;
     this.#passedInRow = 0;
     this.#cause = withoutEnd(causeOf(output), causeLengthMax);
+    this.#finding = `failed runs ${details?.httpStatus ?? resultCause?.kind ?? 'other'}`;
   }
 
-  #countSuccess(output: string, isFirstAttempt: boolean): void {
+  #countSuccess(result: Result, isFirstAttempt: boolean): void {
     if (this.#hasNewFailure) this.#failed.push(true);
     this.#failed.push(false);
     this.#failed.splice(0, this.#failed.length - runsMax);
@@ -75,7 +80,7 @@ export class FailedRuns {
     if (this.#hasNewFailure && this.#failedCount() >= failedMin) this.#isWarning = true;
     else if (this.#passedInRow >= passedMin) this.#isWarning = false;
     this.#hasNewFailure = false;
-    this.#goodOutput = this.#isWarning ? output : '';
+    this.#goodRun = this.#isWarning ? result : null;
   }
 
   #failedCount(): number {

@@ -1,4 +1,6 @@
 /** What the check runner reports to the agent. */
+
+import type { CheckCause } from '../proto/schema/check-cause.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { CheckStatus } from '../proto/schema/status.ts';
 import type { CheckRecord } from './saved-check.ts';
@@ -11,6 +13,7 @@ export interface StatusChange {
   readonly from: CheckStatus;
   readonly to: CheckStatus;
   readonly output: string;
+  readonly resultCause?: CheckCause | undefined;
   readonly cause: ChangeCause;
   /**
    * Time since the agent restarted. Only set if the check's status was restored from before the restart and

@@ -1,5 +1,6 @@
 /** All checks of this agent: adds, replaces and removes them, and limits how many run at the same time. */
 
+import type { CheckCause } from '../proto/schema/check-cause.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { RecheckResult } from '../proto/schema/rpc/agents.ts';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from './concurrency-limiter.ts';
@@ -141,9 +142,15 @@ export class CheckRunner {
    * Sets a check's status without running it, for example on a TTL update. Returns false if there is no such
    * check.
    */
-  setStatus(id: string, status: ResultStatus, output: string, cause: ChangeCause): boolean {
+  setStatus(
+    id: string,
+    status: ResultStatus,
+    output: string,
+    cause: ChangeCause,
+    resultCause?: CheckCause,
+  ): boolean {
     const check = this.#checks.get(id);
-    check?.setStatus(status, output, cause);
+    check?.setStatus(status, output, cause, resultCause);
     return check !== undefined;
   }
 

@@ -34,6 +34,7 @@ export function recordOf(state: CheckState, nowMs: number): CheckRecord {
     changedWallMs,
     workedWallMs,
     statusForMs,
+    ...(state.resultCause && { resultCause: state.resultCause }),
   };
 }
 
@@ -44,7 +45,7 @@ export function recordOf(state: CheckState, nowMs: number): CheckRecord {
  */
 export function lastingPartOf(checks: readonly SavedCheck[], hasCron: (id: string) => boolean): string {
   const hash = createHash('sha256');
-  for (const { output, resultWallMs, statusForMs, successes, failures, ...lasting } of checks) {
+  for (const { output, resultCause, resultWallMs, statusForMs, successes, failures, ...lasting } of checks) {
     const counts = lasting.result !== lasting.status && [successes, failures];
     hash.update(JSON.stringify([lasting, counts, hasCron(lasting.id) && resultWallMs]));
   }

@@ -7,6 +7,7 @@ import type { CheckMemory } from '../proto/runtime/check-host.ts';
 import type { Timer } from '../proto/runtime/host.ts';
 import { sleep } from '../proto/runtime/tasks/notifier.ts';
 import { afterRunning } from '../proto/runtime/tasks/running-time.ts';
+import type { CheckCause } from '../proto/schema/check-cause.ts';
 import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { CheckStatus } from '../proto/schema/status.ts';
@@ -290,10 +291,10 @@ export class ScheduledCheck {
     }
   }
 
-  setStatus(status: ResultStatus, output: string, cause: ChangeCause): void {
+  setStatus(status: ResultStatus, output: string, cause: ChangeCause, resultCause?: CheckCause): void {
     this.#ttl?.recordReport(this.#host.clock.nowMs());
     if (status !== 'critical') this.#awaitsPass = false;
-    this.#apply(immediate, status, truncateTtlOutput(output, this.#outputBytesMax()), cause);
+    this.#apply(immediate, status, truncateTtlOutput(output, this.#outputBytesMax()), cause, resultCause);
     this.#scheduleExpiry();
   }
 
@@ -311,7 +312,7 @@ export class ScheduledCheck {
     } else if (state.result === status) {
       // With `failures_before_critical`, a new result can agree with `status` before that result changes the
       // saved status.
-      this.setStatus(status, state.output, 'check');
+      this.setStatus(status, state.output, 'check', state.resultCause);
     }
   }
 
@@ -348,25 +349,34 @@ export class ScheduledCheck {
     } else if (isInconclusive && !acceptsInconclusive(this.#state)) {
       this.#setState(renewResult(this.#state, this.#now()), 'check');
     } else {
-      const { status, output } = this.#withFailedRuns(report.result);
+      const { status, output, resultCause } = this.#withFailedRuns(report.result);
       this.#apply(
         thresholds,
         status,
         truncateOutput(output, this.#outputBytesMax() + sentenceBytesMax),
         'check',
+        resultCause,
       );
     }
     this.#host.onRun(report);
   }
 
-  #withFailedRuns(result: CheckResult): Pick<CheckResult, 'status' | 'output'> {
+  #withFailedRuns(result: CheckResult): Pick<CheckResult, 'status' | 'output' | 'resultCause'> {
     if (this.#failedRuns === null) return result;
     const { status } = applyResult(this.#state, this.definition, result, this.#now());
     return this.#failedRuns.judge(result, status === 'critical');
   }
 
-  #apply(thresholds: StatusThresholds, status: ResultStatus, output: string, cause: ChangeCause): void {
-    const result = { status, output: this.#host.outputLimits().discard ? '' : output };
+  #apply(
+    thresholds: StatusThresholds,
+    status: ResultStatus,
+    output: string,
+    cause: ChangeCause,
+    resultCause?: CheckCause,
+  ): void {
+    const result = this.#host.outputLimits().discard
+      ? { status, output: '' }
+      : { status, output, resultCause: status === 'passing' ? undefined : resultCause };
     this.#restored = false;
     // A check that was a warning before the restart has started when it is a warning again.
     const hasStarted = status === 'passing' || (status === 'warning' && this.#state.status === status);
@@ -402,10 +412,11 @@ export class ScheduledCheck {
     if (from === to) return;
     this.#reportedStatus = to;
     const [output, wallMs] = [to === 'pending' ? rebootedOutput : state.output, state.changedWallMs];
+    const why = to !== 'pending' && state.resultCause && { resultCause: state.resultCause };
     const restart = this.#isRestarting && {
       sinceRestartMs: Math.round(this.#now().nowMs - this.#startedAtMs),
     };
-    this.#host.onChange({ definition: this.definition, from, to, output, cause, wallMs, ...restart });
+    this.#host.onChange({ definition: this.definition, from, to, output, ...why, cause, wallMs, ...restart });
   }
 
   /**

@@ -15,6 +15,8 @@
  * Failures are critical results in a row. Successes are other results in a row: a warning counts as a
  * success, as in Consul.
  */
+
+import type { CheckCause } from '../proto/schema/check-cause.ts';
 import type { CheckStatus } from '../proto/schema/status.ts';
 
 /** Status of one result. */
@@ -49,6 +51,8 @@ export interface CheckState {
   readonly failures: number;
   /** Output of the newest result. */
   readonly output: string;
+  /** The cause of that result. Missing if it has passed, or if another program has reported it. */
+  readonly resultCause?: CheckCause | undefined;
   /** Time of the newest result on both clocks; null before the first. */
   readonly resultAtMs: number | null;
   readonly resultWallMs: number | null;
@@ -79,7 +83,7 @@ export function initialState(now: Now, status: CheckStatus = 'pending'): CheckSt
 export function applyResult(
   state: CheckState,
   thresholds: StatusThresholds,
-  result: { readonly status: ResultStatus; readonly output: string },
+  result: { readonly status: ResultStatus } & Pick<CheckState, 'output' | 'resultCause'>,
   now: Now,
 ): CheckState {
   const failed = result.status === 'critical';
@@ -93,6 +97,7 @@ export function applyResult(
     resultWallMs: now.wallMs,
     changedAtMs: state.changedAtMs,
     changedWallMs: state.changedWallMs,
+    ...(result.resultCause && { resultCause: result.resultCause }),
     ...(failed && { workedWallMs: state.workedWallMs ?? state.resultWallMs ?? state.changedWallMs }),
   };
   // The first result counts at once, as in Consul.
@@ -136,7 +141,8 @@ export function markStale(state: CheckState, now: Now): CheckState {
  * of the newest result stays, so that the check becomes stale no later than it would have.
  */
 export function correctStatus(state: CheckState, status: ResultStatus, output: string, now: Now): CheckState {
-  return withStatus({ ...state, result: null, successes: 0, failures: 0, output }, status, now);
+  const { resultCause: _, ...kept } = state;
+  return withStatus({ ...kept, result: null, successes: 0, failures: 0, output }, status, now);
 }
 
 function withStatus(state: CheckState, status: CheckStatus, now: Now): CheckState {

@@ -55,9 +55,9 @@ export class AliasRunner {
     this.#access.update(id, { token, serviceName, result });
   }
 
-  #setStatus(id: string, { status, output }: CheckResult): void {
+  #setStatus(id: string, { status, output, resultCause }: CheckResult): void {
     const now = this.#runner.view(id);
     if (now === undefined || (now.result === status && now.output === output)) return;
-    this.#runner.setStatus(id, status, output, 'check');
+    this.#runner.setStatus(id, status, output, 'check', resultCause);
   }
 }

@@ -6,10 +6,11 @@
 
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
+import type { OwnCheck } from '../../proto/schema/catalog.ts';
+import { findingsOf, hasFindings } from '../../proto/schema/check-cause-kinds.ts';
 import { factsOf } from '../../proto/schema/check-type-table.ts';
 import { outputAgeMsMax } from '../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../proto/schema/definitions.ts';
-import { findingsOf } from '../../proto/wording/findings.ts';
 import type { LocalState } from './local-state.ts';
 
 /**
@@ -41,14 +42,16 @@ export class FailureOutputs {
     const last = this.#lastUpdates.getOrInsert(definition, { atMs, pauseMs: 0 });
     const view = this.#runner.view(row.id);
     if (view?.result !== row.status || view.output === row.output) return;
-    const reasonIn = (output: string) => {
+    const reasonIn = ({ output, resultCause }: Pick<OwnCheck, 'output' | 'resultCause'>) => {
+      // These texts name what has failed, such as a unit's exit code, so people should see a new one soon.
       if (factsOf(row.type).isOutputReason) return output.replaceAll(/[\d.]+/g, '');
-      return row.status === 'warning' ? findingsOf(row.type, output).join() : '';
+      const isOwnWarning = row.status === 'warning' && resultCause && hasFindings(row.type);
+      return isOwnWarning ? findingsOf(resultCause).join() : '';
     };
-    const isNewReason = reasonIn(view.output) !== reasonIn(row.output);
+    const isNewReason = reasonIn(view) !== reasonIn(row);
     if (!isUrgent && atMs - last.atMs < (isNewReason ? last.pauseMs : outputAgeMsMax)) return;
     const pauseMs = isNewReason ? Math.min(outputAgeMsMax, 2 * last.pauseMs || firstPauseMs) : 0;
     this.#lastUpdates.set(definition, { atMs, pauseMs });
-    this.#state.changeOutput(row.id, row.status, view.output);
+    this.#state.changeOutput(row.id, row.status, view.output, view.resultCause);
   }
 }

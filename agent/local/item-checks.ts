@@ -6,6 +6,7 @@
  */
 
 import { createHash } from 'node:crypto';
+import { causeWith } from '../../checks/findings.ts';
 import type { RunReport } from '../../checks/reports.ts';
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { ItemResult } from '../../checks/types/check-type.ts';
@@ -143,7 +144,7 @@ export class ItemChecks {
     const status = view?.status;
     const isFailing = status === 'warning' || status === 'critical';
     return item.replacesOutput && isFailing && view?.result === status
-      ? { ...item, status, isInconclusive: false }
+      ? { ...item, status, isInconclusive: false, resultCause: causeWith(['undecided']) }
       : item;
   }
 

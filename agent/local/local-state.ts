@@ -5,12 +5,15 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import type { StatusChange } from '../../checks/reports.ts';
 import { assert } from '../../proto/assert.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
+import type { CheckCause } from '../../proto/schema/check-cause.ts';
 import type { JournalDraft } from '../../proto/schema/journal.ts';
 import { cutToLength } from '../../proto/schema/limits.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
 import type { StatusCause, StatusTransition } from '../../proto/schema/status-transition.ts';
+import { withOutput } from '../../proto/schema/with-output.ts';
 
 export interface LocalStatePorts {
   /** The current time in Unix milliseconds. */
@@ -98,7 +101,7 @@ export class LocalState {
     // comparison.
     const check = { ...given, notes: cutToLength(given.notes) };
     const before = this.#checks.get(check.id);
-    const next = before === undefined ? check : { ...check, status: before.status, output: before.output };
+    const next = before === undefined ? check : withOutput({ ...check, status: before.status }, before);
     if (isDeepStrictEqual(before, next)) return;
     this.#setCheck(next);
     this.#record({ kind: 'check.put', check: next, ...(accessorId && { accessorId }) });
@@ -116,12 +119,12 @@ export class LocalState {
     status: CheckStatus,
     output: string,
     cause: StatusCause,
-    sinceRestartMs?: number,
+    { sinceRestartMs, resultCause }: Pick<StatusChange, 'sinceRestartMs' | 'resultCause'> = {},
   ): void {
     const before = this.#checks.get(id);
     assert(before !== undefined, `the check ${id} exists`);
     if (before.status === status) return;
-    const check = { ...before, status, output };
+    const check = withOutput({ ...before, status }, { output, resultCause });
     this.#checks.set(id, check);
     const serviceName = this.#services.get(check.serviceId)?.name ?? '';
     const owner = check.serviceId === '' ? {} : { service: { id: check.serviceId, name: serviceName } };
@@ -134,6 +137,7 @@ export class LocalState {
       ...defined,
       status,
       output: cutToLength(output),
+      ...(resultCause && { resultCause }),
       cause,
       ...restart,
     });
@@ -144,22 +148,29 @@ export class LocalState {
   }
 
   /** Replaces the output of a check that keeps its `status`. The servers write no event for that. */
-  changeOutput(id: string, status: CheckStatus, output: string): void {
+  changeOutput(id: string, status: CheckStatus, output: string, resultCause?: CheckCause): void {
     const before = this.#checks.get(id);
     assert(before?.status === status, `the check ${id} is ${status}`);
-    this.#checks.set(id, { ...before, output });
-    this.#record({ kind: 'check.output', check: id, status, output: cutToLength(output) });
+    this.#checks.set(id, withOutput(before, { output, resultCause }));
+    this.#record({
+      kind: 'check.output',
+      check: id,
+      status,
+      output: cutToLength(output),
+      ...(resultCause && { resultCause }),
+    });
     this.#notifyCheckListeners(id);
   }
 
   /** Has the servers write the event `repair.started` or `repair.ended`. */
   recordRepair(id: string, step: 'started' | 'ended', text: string): void {
-    const { status = 'passing', output = '' } = this.#checks.get(id) ?? {};
+    const { status = 'passing', output = '', resultCause } = this.#checks.get(id) ?? {};
     this.#record({
       kind: 'check.output',
       check: id,
       status: status as CheckStatus,
       output: cutToLength(output),
+      ...(resultCause && { resultCause }),
       repair: { step, text },
     });
   }

@@ -9,6 +9,7 @@ import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
 import { isInReboot } from '../../proto/schema/consul-status.ts';
 import type { JournalRecord } from '../../proto/schema/journal.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
+import { withOutput } from '../../proto/schema/with-output.ts';
 import type { PersistedRows } from './local-state.ts';
 
 export class JournalReplay {
@@ -61,7 +62,7 @@ export class JournalReplay {
       case 'check.status': {
         const check = this.#checks.get(record.check);
         if (check === undefined) return;
-        this.#checks.set(check.id, { ...check, status: record.status, output: record.output });
+        this.#checks.set(check.id, withOutput({ ...check, status: record.status }, record));
         return;
       }
       case 'check.put':
@@ -110,14 +111,13 @@ export function reconcileCheckStates(
       return { ...state, ...passed, awaitsPass: true };
     }
     if (row.status === state.status) return state;
-    const { output } = row;
     const status = row.status as CheckStatus;
     const counts = { result: null, successes: 0, failures: 0, statusForMs: 0 };
     // Only a report gives a TTL check another status than critical, so a report has arrived since the state
     // was saved.
     const report = state.ttl &&
       status !== 'critical' && { ttl: { savedWallMs: state.ttl.savedWallMs, ageMs: 0, keptRunning: true } };
-    return { ...state, status, output, ...counts, ...report };
+    return withOutput({ ...state, status, ...counts, ...report }, row);
   });
 }
 

@@ -204,7 +204,8 @@ export class RunningChecks {
     this.#removals.cancel(id);
   }
 
-  #receiveChange({ definition, to, output, cause, sinceRestartMs }: StatusChange): void {
+  #receiveChange(change: StatusChange): void {
+    const { definition, to, output, cause } = change;
     // A pattern such as `disk: "*"` creates checks for the mounts, units or containers that it finds. Report
     // such a check to the servers only once the check fails.
     if (definition.itemOf !== undefined && this.#ports.state.check(definition.id) === undefined) {
@@ -216,7 +217,7 @@ export class RunningChecks {
     if (to === 'warning' || to === 'critical') this.programs.beforeFailure(current);
     // Before the change, so that the instance never leaves DNS.
     if (to === 'critical') this.#followPrediction(current, to);
-    this.#ports.state.changeStatus(definition.id, to, output, cause, sinceRestartMs);
+    this.#ports.state.changeStatus(definition.id, to, output, cause, change);
     // Only after the change: a row with the old status `passing` would end a start period on the servers.
     const known = this.#ports.state.check(definition.id)?.definition;
     if (known && known.Interval !== this.#unnoticedTime(definition.id).Interval) this.#putRow(current);

@@ -83,6 +83,6 @@ export class ShutdownFailures {
     this.#undecided.delete(id);
     if (isHeld) this.#held.set(id, change);
     else this.#held.delete(id);
-    report(isHeld ? { ...change, to: 'pending', output } : change);
+    report(isHeld ? { ...change, to: 'pending', output, resultCause: undefined } : change);
   }
 }

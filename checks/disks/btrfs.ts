@@ -85,11 +85,13 @@ async function observeDevices(
   const ids = await facts.kernelFolders(`${folder}/devinfo`);
   if (ids.length < 2) return noProblem;
   const faults: string[] = [];
+  const missing: string[] = [];
   for (const id of ids) {
-    if (Number(await facts.kernelFile(`${folder}/devinfo/${id}/missing`)) === 1)
+    if (Number(await facts.kernelFile(`${folder}/devinfo/${id}/missing`)) === 1) {
+      missing.push(id);
       faults.push(`device ${id} is missing (present: ${devices.join(', ')})`);
-    // A device that dies while it is mounted does not count as missing.
-    else if (
+    } else if (
+      // A device that dies while it is mounted does not count as missing.
       /^(?:write|flush)_errs [1-9]/m.test(await facts.kernelFile(`${folder}/devinfo/${id}/error_stats`))
     )
       faults.push(`writes to device ${id} have failed`);
@@ -100,7 +102,12 @@ async function observeDevices(
     `Btrfs at ${path} is degraded: ${faults.join(', ')}. See "btrfs filesystem show ${path}". ` +
     `After the repair and a scrub, run "btrfs device stats --reset ${path}". If "btrfs filesystem df ${path}" ` +
     'then warns of multiple profiles, convert them with "btrfs balance", or some data has no copy';
-  return { state: 'broken', severity: 'warning', output };
+  return {
+    state: 'broken',
+    severity: 'warning',
+    output,
+    finding: `${missing.length} of ${faults.length} missing`,
+  };
 }
 
 /**

@@ -2,6 +2,8 @@
  * Turns the observations of a `disk` check into results, and keeps the name of an item for as long as the
  * item fails.
  */
+
+import { causeWith } from '../findings.ts';
 import { ItemRecords } from '../items/records.ts';
 import { innermost } from '../mount-points.ts';
 import type { CheckResult, ItemResult } from '../types/check-type.ts';
@@ -144,6 +146,9 @@ function judgeAspects(run: DiskRun, found: readonly (Storage & Failure)[]) {
       const key = `${storage.kind} ${aspect} ${storage.name}`;
       keys.push(key);
       const result = records.judge(key, observation);
+      const finding = result.resultCause?.findings?.[0];
+      if (finding !== undefined)
+        return { ...result, resultCause: causeWith([`${storage.kind} ${aspect} ${finding}`]) };
       // `DiskRun.notes` already says what cannot be seen.
       const isInNotes =
         observation.state === 'unmeasurable' && result.status === 'passing' && storage.kind === 'quota';
@@ -167,5 +172,8 @@ function combine(results: readonly CheckResult[]): CheckResult {
   // A broken array counts, although the disk on it is only nearly full.
   const worst =
     failing.find(({ status, isPrediction }) => status === 'critical' && !isPrediction) ?? failing[0];
-  return { status: 'passing', ...worst, output: [...new Set(outputs)].join('. '), metrics };
+  const cause = worst && {
+    resultCause: causeWith(failing.flatMap(({ resultCause }) => resultCause?.findings ?? [])),
+  };
+  return { status: 'passing', ...worst, ...cause, output: [...new Set(outputs)].join('. '), metrics };
 }

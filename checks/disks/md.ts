@@ -4,6 +4,7 @@
  */
 import type { HostMount } from '../../proto/runtime/check-host.ts';
 import { joinNames } from '../../proto/wording/join-names.ts';
+import { findingAbout } from '../findings.ts';
 import type { Observation } from '../items/verdict.ts';
 import { deviceNameOf } from './block-device.ts';
 import { findBtrfs } from './btrfs.ts';
@@ -137,7 +138,8 @@ function observeArray(id: string, array: ActiveArray, isNew: boolean): Observati
     losses === 0
       ? `${subject} is complete, but lists ${joinNames(faulty)} as failed. Run "mdadm ${id} --remove failed", and replace what has failed`
       : `${subject} is degraded: ${faults.join('; ')}; present: ${present.join(', ')}`;
-  return { state: 'broken', severity: 'warning', output };
+  const finding = findingAbout('array', faulty, present, empty, array.isRebuilding);
+  return { state: 'broken', severity: 'warning', output, finding };
 }
 
 /**

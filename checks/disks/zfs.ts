@@ -4,6 +4,7 @@
  */
 import type { HostMount } from '../../proto/runtime/check-host.ts';
 import { joinNames } from '../../proto/wording/join-names.ts';
+import { findingAbout } from '../findings.ts';
 import type { Observation } from '../items/verdict.ts';
 import { accessFileSystem } from './file-system.ts';
 import { isMountMissing, lostAfterReboot, mustComeBack } from './lost-after-reboot.ts';
@@ -203,6 +204,7 @@ function observeHealth(pool: string, { state, faults, note }: PoolFacts, isExpec
     state: 'broken',
     severity: hasFailed(state) ? 'critical' : 'warning',
     output: `ZFS pool ${pool} is ${state}: ${devices}`,
+    finding: findingAbout('pool', state, faults),
   };
 }
 

@@ -3,6 +3,7 @@
  * reboot.
  */
 import type { CheckMemory } from '../../proto/runtime/check-host.ts';
+import { causeWith } from '../findings.ts';
 import type { CheckResult, RunContext } from '../types/check-type.ts';
 import { type ItemRecord, judgeItem, type Observation } from './verdict.ts';
 
@@ -42,7 +43,7 @@ export class ItemRecords {
   /** Returns the result of an item, and updates its record. */
   judge(name: string, observation: Observation): CheckResult {
     const key = this.#prefix + name;
-    const { metrics, details, isPrediction } = observation;
+    const { metrics, details, isPrediction, state, finding = state } = observation;
     // The output of a failure is shortened and saved, so its secrets must be removed first.
     const output = this.#redact?.(observation.output) ?? observation.output;
     const { result, record } = judgeItem({ ...observation, output }, this.get(name));
@@ -50,6 +51,7 @@ export class ItemRecords {
     else if (this.#memory.size < recordsMax || this.#memory.has(key)) this.#memory.set(key, record);
     return {
       ...result,
+      ...(result.status !== 'passing' && { resultCause: causeWith([finding]) }),
       ...(metrics && { metrics }),
       ...(details && { details }),
       ...(isPrediction && { isPrediction }),

@@ -43,13 +43,20 @@ export interface Observation extends Pick<CheckResult, 'output' | 'metrics' | 'd
    * container. A recorded stop excuses a `down` item only while this text stays the same. Default: ''.
    */
   readonly runId?: string;
+  /** Tells this fault from others that the item can have; see `CheckCause.findings`. Default: the state. */
+  readonly finding?: string;
 }
 
 /** The last conclusive observation of an item. Records are saved as JSON. */
 export type ItemRecord =
   | { readonly was: 'working' }
   | { readonly was: 'stopped'; readonly runId: string }
-  | { readonly was: 'broken'; readonly status: 'warning' | 'critical'; readonly output: string };
+  | {
+      readonly was: 'broken';
+      readonly status: 'warning' | 'critical';
+      readonly output: string;
+      readonly finding?: string;
+    };
 
 export interface Verdict {
   readonly result: CheckResult;
@@ -66,10 +73,17 @@ const wasWorking: ItemRecord = { was: 'working' };
  * item.
  */
 export function judgeItem(observation: Observation, record: ItemRecord | undefined): Verdict {
-  const { state, output, severity = 'critical', isExpected = false, runId = '' } = observation;
+  const {
+    state,
+    output,
+    severity = 'critical',
+    isExpected = false,
+    runId = '',
+    finding = state,
+  } = observation;
   if (state === 'working') return { result: passing(output), record: wasWorking };
   if (state === 'finished') return { result: passing(output), record: undefined };
-  if (state === 'broken') return failure(severity, output);
+  if (state === 'broken') return failure(severity, output, finding);
 
   // Only a success ends a problem. All other states merely hide the failure.
   if (record?.was === 'broken') {
@@ -82,16 +96,17 @@ export function judgeItem(observation: Observation, record: ItemRecord | undefin
 
   if (state === 'stopped' || (state === 'down' && record?.was === 'stopped' && record.runId === runId))
     return { result: passing(output), record: { was: 'stopped', runId } };
-  if (state === 'down' && (isExpected || record?.was === 'working')) return failure('critical', output);
+  if (state === 'down' && (isExpected || record?.was === 'working'))
+    return failure('critical', output, finding);
   if (state === 'unmeasurable') return { result: isExpected ? warning(output) : passing(output), record };
   // A power cut can lose the newest record, but not the status of the check. An inconclusive result keeps
   // that status.
   return { result: passing(output, { isInconclusive: true }), record };
 }
 
-function failure(status: 'warning' | 'critical', output: string): Verdict {
+function failure(status: 'warning' | 'critical', output: string, finding: string): Verdict {
   return {
     result: { status, output },
-    record: { was: 'broken', status, output: cutToLength(output, recordedOutputLengthMax) },
+    record: { was: 'broken', status, output: cutToLength(output, recordedOutputLengthMax), finding },
   };
 }

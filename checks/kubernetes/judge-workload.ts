@@ -7,6 +7,7 @@
  * `OnDelete` excuse the old pods of a rollout, because they are meant to stay.
  */
 import { durationText } from '../../proto/time/duration.ts';
+import { causeWith } from '../findings.ts';
 import { critical, passing } from '../types/check-type.ts';
 import { type BadTime, countBadTime, type Health, isProblemWhile } from './bad-time.ts';
 import {
@@ -308,7 +309,10 @@ function timeProblem(
   const uid = podsDown.find((time) => isProblemWhile('bad', time))?.uid;
   const unsteady = state.notWorking.find((pod) => pod.uid === uid);
   if (unsteady && !down?.isProblem)
-    return problem('warning', 'has a pod that fails again and again', unsteady);
+    return {
+      ...problem('warning', 'has a pod that fails again and again', unsteady),
+      resultCause: causeWith(['unsteady pod']),
+    };
   return podsDown.some((time) => isProblemWhile('good', time)) ? tooEarly : null;
 }
 

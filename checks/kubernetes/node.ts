@@ -5,6 +5,7 @@
  * expected to be away, and one that an autoscaler removes gets 30.
  */
 import { joinNames } from '../../proto/wording/join-names.ts';
+import { causeWith, findingAbout } from '../findings.ts';
 import { critical, passing, warning } from '../types/check-type.ts';
 import { type BadTime, countBadTime, isProblemWhile } from './bad-time.ts';
 import { isBeingRemoved } from './node-removal.ts';
@@ -98,7 +99,10 @@ function findingOf(
   if (isProblemWhile('good', down))
     return { ...undecided(`Node ${name} is ready again, but not yet for long`), replacesOutput: true };
   if (node.isReady && shortages.length === 0) return passing(`Node ${name} is ready`);
-  if (node.isReady) return warning(`Node ${name} is short of ${shortages.join(' and ')}, and may evict pods`);
+  if (node.isReady)
+    return warning(`Node ${name} is short of ${shortages.join(' and ')}, and may evict pods`, {
+      resultCause: causeWith([findingAbout('shortage', shortages)]),
+    });
   const cordoned = node.isCordoned ? 'cordoned and ' : '';
   const removal = node.isBeingRemoved ? ', and its removal has not finished' : '';
   const again = down?.health === 'bad' && down.isRepeated ? ' again and again' : '';

@@ -1,7 +1,9 @@
 /** The alias check, which takes on the worst status among the checks of another service or node. */
 import { messageOf } from '../../proto/errors.ts';
+import { isCheckCause } from '../../proto/schema/check-cause-kinds.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import type { ResultCause } from '../../proto/schema/result-cause.ts';
 import { plainMessage } from '../../proto/wording/plain-words.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
@@ -12,6 +14,7 @@ export interface FollowedCheck {
   readonly name: string;
   readonly status: string;
   readonly output: string;
+  readonly resultCause?: ResultCause | undefined;
   readonly definition?: Record<string, unknown>;
 }
 
@@ -52,7 +55,8 @@ export function aliasResult(checks: readonly FollowedCheck[]): CheckResult {
     checks.find((check) => discoveryStatus(check, 'critical') === 'warning');
   if (worst === undefined) return passing('All checks passing.');
   const output = `Aliased check "${worst.name}" failing: ${worst.output}`;
-  return { status: toResultStatus(worst.status), output };
+  const { resultCause } = worst;
+  return { status: toResultStatus(worst.status), output, ...(isCheckCause(resultCause) && { resultCause }) };
 }
 
 /** Maps pending and stale to critical, which is how the Consul API shows them. */

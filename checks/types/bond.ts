@@ -4,6 +4,7 @@
  */
 import type { CheckMemory, HostFacts } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { causeWith, findingAbout } from '../findings.ts';
 import { type CheckResult, type CheckType, critical, passing, warning } from './check-type.ts';
 import { foundItems, selectorOf } from './items.ts';
 
@@ -67,7 +68,10 @@ async function judgeBond(
   const losses = [...down.map(describeLoss), ...gone.map((name) => `${name} is no longer in the bond`)];
   if (losses.length === 0) return passing(state);
   const output = `${state}: ${losses.join('; ')}. If this is intended, add the link to "exclude" of the check`;
-  return up.length === 0 ? critical(output) : warning(output);
+  const lost = [...down.map(({ name, hasCarrier, isUsed }) => [name, hasCarrier, isUsed]), ...gone];
+  return (up.length === 0 ? critical : warning)(output, {
+    resultCause: causeWith([findingAbout('links', lost)]),
+  });
 }
 
 function describeLoss({ name, hasCarrier, isUsed }: Link): string {

@@ -5,9 +5,9 @@
 
 import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
+import type { CheckCause } from '../../proto/schema/check-cause.ts';
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
 import type { KubernetesNode } from '../../proto/schema/kubernetes-nodes.ts';
-import type { CheckCause } from '../../proto/schema/result-cause.ts';
 import type { Redact } from '../../proto/secrets/redact.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
 import type { Metric } from '../perfdata.ts';
@@ -21,7 +21,7 @@ export interface CheckResult {
    * check type may add a sentence of its own.
    */
   readonly output: string;
-  /** Why the result is not passing. */
+  /** Why the result is not passing. Decisions and titles use this, and not the output. Default: the kind `other`. */
   readonly resultCause?: CheckCause | undefined;
   /**
    * Whether the run could not judge the health yet, such as on the first reading of a rate. Such a result
@@ -139,6 +139,11 @@ export function warning(output: string, more: Partial<CheckResult> = {}): CheckR
 
 export function critical(output: string, more: Partial<CheckResult> = {}): CheckResult {
   return { status: 'critical', output, ...more };
+}
+
+/** Gives a result that is not passing its cause. */
+export function withCause(result: CheckResult, resultCause: CheckCause): CheckResult {
+  return result.status === 'passing' ? result : { ...result, resultCause };
 }
 
 /** Returns the field `deniedPath` of a result if `error` says that access to `path` was denied. */

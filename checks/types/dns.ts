@@ -13,12 +13,19 @@ export function dnsCheck(resolver: Resolver): CheckType<SpecOf<'dns'>> {
       const title = `DNS ${recordType} ${name}`;
       try {
         const records = await resolver.resolve(name, recordType, { server, timeoutMs, signal });
-        if (records.length === 0) return critical(`${title}: no records`, { hasAnswered: true });
+        if (records.length === 0)
+          return critical(`${title}: no records`, {
+            resultCause: { kind: 'name-not-found' },
+            hasAnswered: true,
+          });
         const output = truncateOutput(`${title}: ${records.toSorted().join(', ')}`, outputBytesMax);
         const found = new Set(records.map((record) => normalize(recordType, record)));
         const missing = expect.filter((record) => !found.has(normalize(recordType, record)));
         if (missing.length === 0) return passing(output);
-        return critical(`${output}; missing: ${missing.join(', ')}`, { hasAnswered: true });
+        return critical(`${output}; missing: ${missing.join(', ')}`, {
+          resultCause: { kind: 'poor-answer' },
+          hasAnswered: true,
+        });
       } catch (error) {
         return networkFailure(error, (message) => `${title}: ${message}`);
       }

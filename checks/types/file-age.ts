@@ -5,7 +5,8 @@ import type { HostFacts } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { durationText } from '../../proto/time/duration.ts';
-import { type CheckType, critical, ifDenied, warning } from './check-type.ts';
+import { causeWith } from '../findings.ts';
+import { type CheckType, critical, ifDenied, warning, withCause } from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 import { accessFiles } from './timeout.ts';
 
@@ -31,7 +32,10 @@ export function fileAgeCheck(facts: Pick<HostFacts, 'file'>, clock: Clock): Chec
         // check would pass for a long time.
         const output = `File ${path}: dated ${secondsText(-ageSeconds)} in the future; a clock is wrong, on this host or where the file was written`;
         const result = compareToThresholds(-ageSeconds, thresholds, output, metrics);
-        return result.status === 'passing' ? warning(output, { metrics }) : result;
+        return withCause(
+          result.status === 'passing' ? warning(output, { metrics }) : result,
+          causeWith(['future']),
+        );
       } catch (error) {
         return critical(`File ${path}: ${messageOf(error)}`, ifDenied(error, path));
       }

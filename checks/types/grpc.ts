@@ -6,9 +6,10 @@
 import { formatAddress } from '../../proto/parse/address.ts';
 import { percentDecoded } from '../../proto/parse/percent-decoded.ts';
 import { type Http2Client, type Http2Response, NetworkError } from '../../proto/runtime/check-host.ts';
+import type { CheckCauseKind } from '../../proto/schema/check-cause-kinds.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
-import { networkFailure } from './network-failure.ts';
+import { networkFailure, opaque } from './network-failure.ts';
 
 const path = '/grpc.health.v1.Health/Check';
 /** Maximum size of a response. A valid response has only seven bytes. */
@@ -47,11 +48,13 @@ export function grpcCheck(http2: Http2Client): CheckType<SpecOf<'grpc'>> {
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         return error.code === 'ETIMEDOUT'
-          ? { ...rpcError('DeadlineExceeded', error.message), resultCause: { kind: 'no-answer' } }
-          : networkFailure(error, (message) =>
-              rpcErrorText(
-                'Unavailable',
-                `connection error: desc = "transport: Error while dialing ${message}"`,
+          ? rpcError('DeadlineExceeded', error.message, 'no-answer')
+          : opaque(
+              networkFailure(error, (message) =>
+                rpcErrorText(
+                  'Unavailable',
+                  `connection error: desc = "transport: Error while dialing ${message}"`,
+                ),
               ),
             );
       }
@@ -72,11 +75,13 @@ function resultOf({ status, headers, trailers, body }: Http2Response, name: stri
   }
   const serving = decodeStatus(body);
   if (serving === 'SERVING') return passing(`gRPC check ${name}: success`);
-  return critical(`gRPC check ${name}: ${serving ?? 'invalid response'}`);
+  return critical(`gRPC check ${name}: ${serving ?? 'invalid response'}`, {
+    resultCause: { kind: 'wrong-answer' },
+  });
 }
 
-function rpcError(code: string, description: string): CheckResult {
-  return critical(rpcErrorText(code, description));
+function rpcError(code: string, description: string, kind: CheckCauseKind = 'wrong-answer'): CheckResult {
+  return critical(rpcErrorText(code, description), { resultCause: { kind, isOpaque: true } });
 }
 
 function rpcErrorText(code: string, description: string): string {

@@ -4,7 +4,7 @@ import { formatAddress } from '../../proto/parse/address.ts';
 import type { Http2Client } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckType, passing } from './check-type.ts';
-import { networkFailure } from './network-failure.ts';
+import { networkFailure, opaque } from './network-failure.ts';
 
 export function h2pingCheck(http2: Http2Client): CheckType<SpecOf<'h2ping'>> {
   return {
@@ -13,7 +13,7 @@ export function h2pingCheck(http2: Http2Client): CheckType<SpecOf<'h2ping'>> {
         const roundTripMs = await http2.ping({ target, tls, timeoutMs, signal });
         return passing(`HTTP2 ping of ${formatAddress(target)} was successful`, { details: { roundTripMs } });
       } catch (error) {
-        return networkFailure(error, (message) => `Failed to send HTTP2 ping: ${message}`);
+        return opaque(networkFailure(error, (message) => `Failed to send HTTP2 ping: ${message}`));
       }
     },
   };

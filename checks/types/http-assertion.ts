@@ -5,7 +5,9 @@ import { isRecord, ownValue } from '../../proto/encoding/type-guards.ts';
 import { matchesStars } from '../../proto/parse/glob.ts';
 import { tryParseJson } from '../../proto/parse/try-parse-json.ts';
 import type { CertificateFacts, HttpResponse } from '../../proto/runtime/check-host.ts';
+import type { CheckCause } from '../../proto/schema/check-cause.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
+import { causeWith, findingAbout } from '../findings.ts';
 import type { Metric } from '../perfdata.ts';
 import { daysLeft, defaultWarningDays, validityText } from './certificate-expiry.ts';
 import { bodyText, headerText } from './http-text.ts';
@@ -19,6 +21,10 @@ const tooLong = 'the body is longer than 1 MiB, and only its first MiB is checke
 export interface Failure {
   readonly status: 'warning' | 'critical';
   readonly text: string;
+  /** See `CheckCause.findings`. Default: `content`. */
+  readonly finding?: string;
+  /** Set if the answer itself was right, as when it was slow or its certificate expires soon. */
+  readonly isRightAnswer?: boolean;
 }
 
 export interface TimedResponse {
@@ -62,6 +68,17 @@ export function answerFailures(
           ...jsonFailures(assertion, response, metrics),
         ]),
   ];
+}
+
+/** Returns the cause of a result that is not passing, from the status of its response and the failed assertions. */
+export function causeOfResponse(
+  httpStatus: number,
+  failures: readonly Pick<Failure, 'finding' | 'isRightAnswer'>[],
+): CheckCause {
+  const isRight = failures.length > 0 && httpStatus < 500 && failures.every((each) => each.isRightAnswer);
+  const findings = failures.map(({ finding = 'content' }) => finding);
+  if (httpStatus < 200 || httpStatus > 299) findings.push('status');
+  return causeWith(findings, isRight ? 'poor-answer' : 'wrong-answer');
 }
 
 export function incompleteBody({ message }: Error): Failure {
@@ -125,7 +142,9 @@ function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: Http
     ),
     ...unwanted.map((text) => failure(`body contains "${text}"`)),
     // Warn, because the unwanted text may be in the part of the body that was not read.
-    ...(isTooLong && bodyLacks.length > 0 ? [{ status: 'warning', text: tooLong } as const] : []),
+    ...(isTooLong && bodyLacks.length > 0
+      ? [{ status: 'warning', text: tooLong, finding: 'too long' } as const]
+      : []),
   ];
 }
 
@@ -200,6 +219,7 @@ function jsonFailures({ json }: HttpAssertion, response: HttpResponse, metrics: 
             {
               status,
               text: `${expected.path.includes(null) ? truncate(place) : expected.text} ${difference}`,
+              finding: findingAbout('value', place, truncate(JSON.stringify(value))),
             },
           ];
       }
@@ -283,9 +303,10 @@ function missedRange({ min, max, above, below }: Partial<JsonExpectation>, value
 }
 
 function latencyFailures({ warningMs, criticalMs }: HttpAssertion, latencyMs: number): Failure[] {
+  const isCritical = criticalMs !== null && latencyMs >= criticalMs;
+  if (!isCritical && (warningMs === null || latencyMs < warningMs)) return [];
   const text = `the response took ${Math.round(latencyMs)} ms`;
-  if (criticalMs !== null && latencyMs >= criticalMs) return [failure(text)];
-  return warningMs !== null && latencyMs >= warningMs ? [{ status: 'warning', text }] : [];
+  return [{ status: isCritical ? 'critical' : 'warning', text, finding: 'slow', isRightAnswer: true }];
 }
 
 function certificateFailures(
@@ -297,10 +318,10 @@ function certificateFailures(
   const { certificateWarningDays, certificateCriticalDays } = assertion;
   if (certificate === null) return [failure('there is no certificate')];
   const days = daysLeft(certificate, wallMs);
-  const text = expiryText(certificate, wallMs);
-  if (certificateCriticalDays !== null && days <= certificateCriticalDays) return [failure(text)];
+  if (certificateCriticalDays !== null && days <= certificateCriticalDays)
+    return [{ ...expiryWarning(certificate, wallMs), status: 'critical' }];
   const isWarning = certificateWarningDays !== null && days <= certificateWarningDays;
-  return isWarning ? [{ status: 'warning', text }] : [];
+  return isWarning ? [expiryWarning(certificate, wallMs)] : [];
 }
 
 /**
@@ -314,17 +335,23 @@ export function expiryWarnings(
   { response, wallMs }: TimedResponse,
 ): Failure[] {
   const { certificate, certificates = certificate === null ? [] : [certificate] } = response;
-  const texts = certificates
+  const warnings = certificates
     .filter((each) => daysLeft(each, wallMs) <= defaultWarningDays(each))
     .filter(({ host = new URL(url).host }) => !except.includes(host))
-    .map((each) => expiryText(each, wallMs));
-  return [...new Set(texts)].map((text) => ({ status: 'warning', text }));
+    .map((each) => expiryWarning(each, wallMs));
+  return [...new Map(warnings.map((each) => [each.text, each])).values()];
 }
 
-function expiryText(certificate: CertificateFacts, wallMs: number): string {
+function expiryWarning(certificate: CertificateFacts, wallMs: number): Failure {
   const owner = certificate.isAuthority ? ` of the authority ${certificate.subject}` : '';
   const place = certificate.host === undefined ? '' : ` at ${certificate.host}`;
-  return `the certificate${owner}${place} ${validityText(daysLeft(certificate, wallMs))}`;
+  const days = daysLeft(certificate, wallMs);
+  return {
+    status: 'warning',
+    text: `the certificate${owner}${place} ${validityText(days)}`,
+    finding: findingAbout('certificate', certificate.isAuthority, certificate.host, days < 0),
+    isRightAnswer: days >= 0,
+  };
 }
 
 function truncate(text: string): string {

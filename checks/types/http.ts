@@ -24,6 +24,7 @@ import {
   answerFailures,
   assertResponse,
   bodyAssertedBytesMax,
+  causeOfResponse,
   expiryWarnings,
   incompleteBody,
   needsBody,
@@ -245,8 +246,11 @@ function resultOf(
     ...(bodyError && !failsByBody ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
   const isWarning = failures.length > 0 || mayBeLoginPage(route, assertion);
+  const resultStatus = isCritical ? 'critical' : isWarning ? 'warning' : ofStatus;
+  const withheld = route.withheld.length > 0 ? [{ finding: 'credentials withheld' }] : [];
   return {
-    status: isCritical ? 'critical' : isWarning ? 'warning' : ofStatus,
+    status: resultStatus,
+    ...(resultStatus !== 'passing' && { resultCause: causeOfResponse(status, [...failures, ...withheld]) }),
     output: lines.join('\n'),
     hasAnswered: true,
     details: { httpStatus: status, latencyMs },

@@ -7,7 +7,14 @@ import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { hostLimits } from '../../proto/schema/host-limits.ts';
 import { textOf } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
-import { type CheckResult, type CheckType, cannotCheck, critical, type RunContext } from './check-type.ts';
+import {
+  type CheckResult,
+  type CheckType,
+  cannotCheck,
+  critical,
+  type RunContext,
+  withCause,
+} from './check-type.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
 /** The line of a response, with the round-trip time in milliseconds. */
@@ -91,7 +98,7 @@ async function runPing(
   const ping = isPingForbidden(own.output)
     ? await service?.(host, response, { ...limits, timeoutMs }, () => onWaiting(true))
     : own;
-  if (!ping) return cannotCheck(`ICMP ${host}: ${hostLimits.ping_socket}\n${own.output}`);
+  if (!ping) return notPinged(`ICMP ${host}: ${hostLimits.ping_socket}\n${own.output}`);
   const roundTrip = response.exec(ping.output)?.[1];
   if (roundTrip === undefined) {
     // The statistics would change the output with each run.
@@ -99,11 +106,18 @@ async function runPing(
       return critical(`ICMP ${host}: no response\n${ping.output.split('\n--- ')[0]}`, {
         resultCause: { kind: unknownName.test(ping.output) ? 'lookup-failed' : 'no-answer' },
       });
-    return cannotCheck(`ICMP ${host}: this host could not send a ping\n${ping.output}`);
+    return notPinged(`ICMP ${host}: this host could not send a ping\n${ping.output}`);
   }
   const thresholds = { warning: warningMs, critical: criticalMs };
   const rtt = { ...metric('rtt', Number(roundTrip), 'ms', thresholds), min: 0 };
-  return compareToThresholds(rtt.value, thresholds, `ICMP ${host}: response after ${roundTrip} ms`, [rtt]);
+  const result = compareToThresholds(rtt.value, thresholds, `ICMP ${host}: response after ${roundTrip} ms`, [
+    rtt,
+  ]);
+  return withCause(result, { kind: 'poor-answer' });
+}
+
+function notPinged(output: string): CheckResult {
+  return withCause(cannotCheck(output), { kind: 'connection-failed' });
 }
 
 /** What the ping programs of iputils, BusyBox and GNU print for a host name that has no address. */

@@ -13,6 +13,7 @@ import type { LeaderClock } from './clock.ts';
 import type { PingService } from './icmp.ts';
 import { withoutLinux } from './needs-linux.ts';
 import { refusedCheck } from './refused.ts';
+import { withCauses } from './with-causes.ts';
 
 export interface CheckHost extends KubernetesHost {
   readonly clock: Clock;
@@ -119,7 +120,9 @@ export function checkTypes(ports: CheckHost): CheckTypes {
       const create = loaders[name] as Loader<CheckSpec>;
       const adapt = factsOf(name).examines === 'host' ? ports.adaptHostCheck : undefined;
       const created = adapt ? adapt(create, ports) : create(ports);
-      const loading = ports.lacksLinux ? created.then(withoutLinux) : created;
+      const usable = ports.lacksLinux ? created.then(withoutLinux) : created;
+      // An alias has the cause of the check that it follows, or none.
+      const loading = name === 'alias' ? usable : usable.then(withCauses);
       cache.set(name, loading);
       // Do not cache a failed load, so that the next run tries again.
       loading.catch(() => cache.delete(name));

@@ -15,7 +15,7 @@ export function listeningCheck(facts: Pick<HostFacts, 'listenersAt'>): CheckType
         expected === undefined || uid === expected || isSystemUser(uid);
       return (await facts.listenersAt(port)).some(counts)
         ? passing(`A program listens at port ${port}`)
-        : critical(`Nothing listens at TCP port ${port}`);
+        : critical(`Nothing listens at TCP port ${port}`, { resultCause: { kind: 'not-listening' } });
     },
   };
 }

@@ -6,6 +6,7 @@
 import type { CheckMemory, HostFacts } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import { causeWith } from '../findings.ts';
 import { type CheckType, type ItemResult, passing, warning } from './check-type.ts';
 import { compareToThresholds, metric, predicting, sizeText } from './thresholds.ts';
 
@@ -18,7 +19,10 @@ export function memoryCheck(
   return {
     async run({ warningPercent, criticalPercent }, { memory }) {
       const { totalBytes, availableBytes, unknownReason, isOfOuterHost, oomKills } = await facts.memory();
-      if (unknownReason) return warning(`The memory of this container cannot be measured: ${unknownReason}`);
+      if (unknownReason)
+        return warning(`The memory of this container cannot be measured: ${unknownReason}`, {
+          resultCause: causeWith(['unmeasurable']),
+        });
       const percent = ((totalBytes - availableBytes) / totalBytes) * 100;
       const thresholds = { warning: warningPercent, critical: criticalPercent };
       const subject = isOfOuterHost

@@ -1,5 +1,5 @@
 import { NetworkError } from '../../proto/runtime/check-host.ts';
-import type { CheckCause } from '../../proto/schema/result-cause.ts';
+import type { CheckCause } from '../../proto/schema/check-cause.ts';
 import { isCertificateError } from '../host/network/network-error.ts';
 import { type CheckResult, cannotCheck, critical } from './check-type.ts';
 
@@ -14,6 +14,11 @@ export function networkFailure(error: unknown, toOutput = (message: string) => m
     resultCause: { kind: kindOf(code) },
     details: { error: code },
   };
+}
+
+/** See `CheckCause.isOpaque`. */
+export function opaque(result: CheckResult): CheckResult {
+  return { ...result, resultCause: { kind: 'other', ...result.resultCause, isOpaque: true } };
 }
 
 function kindOf(code: string): CheckCause['kind'] {
@@ -37,6 +42,11 @@ const answerCodes: ReadonlySet<string> = new Set([
   ...['ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'EOF', 'EPROTO', 'STARTTLS', 'GREETING', 'SNMP', 'NO_VALUE'],
   ...['MALFORMED_RESPONSE', 'TOO_LARGE', 'TOO_MANY_REDIRECTS', 'NO_LOCATION', 'BAD_LOCATION'],
 ]);
+
+/** Whether an error is about the certificate of the server, or may be about that of the client. */
+export function isAboutCertificate(code: string): boolean {
+  return isCertificateError(code) || /ALERT_(?:.*CERTIFICATE|HANDSHAKE_FAILURE)/.test(code);
+}
 
 const setCaFile = 'set tls_ca_file to the certificate of its CA';
 const setCertFile = 'if the server requires a client certificate, set tls_cert_file';

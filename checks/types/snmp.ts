@@ -8,8 +8,8 @@ import { truncateOutput } from '../output-buffer.ts';
 import { type Reading, read } from '../snmp/read.ts';
 import { openSession } from '../snmp/session.ts';
 import type { ResultStatus } from '../status-machine.ts';
-import { type CheckResult, type CheckType, critical, passing } from './check-type.ts';
-import { networkFailure } from './network-failure.ts';
+import { type CheckResult, type CheckType, critical, passing, withCause } from './check-type.ts';
+import { networkFailure, opaque } from './network-failure.ts';
 import { metric, predicting } from './thresholds.ts';
 
 type Spec = SpecOf<'snmp'>;
@@ -43,12 +43,13 @@ export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckTyp
         });
         if (reading instanceof NetworkError) throw reading;
         const atMs = clock.nowMs();
-        result = resultOf(spec, reading, atMs, samples.get(spec));
+        result = withCause(resultOf(spec, reading, atMs, samples.get(spec)), { kind: 'poor-answer' });
         samples.set(spec, { reading, atMs, status: result.status });
         result = { ...result, output: result.output + otherRowsText(reading), hasAnswered: true };
       } catch (error) {
         const isSilent = wasAsked && error instanceof NetworkError && error.code === 'ETIMEDOUT';
         result = networkFailure(error, (message) => (isSilent ? noResponse(spec) : message));
+        if (!isSilent) result = opaque(result);
       }
       const output = truncateOutput(`SNMP ${formatAddress(target)}: ${result.output}`, outputBytesMax);
       return { ...result, output };

@@ -1,12 +1,14 @@
 /** Checks that the certificate of a server is trusted, and for how many days it is still valid. */
 
 import { formatAddress } from '../../proto/parse/address.ts';
-import type { CertificateFacts, Dialer } from '../../proto/runtime/check-host.ts';
+import { type CertificateFacts, type Dialer, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { daysLeft, defaultWarningDays, lifetimeDays, validityText } from './certificate-expiry.ts';
 import { type CheckType, critical, passing, warning } from './check-type.ts';
-import { networkFailure } from './network-failure.ts';
+import { isAboutCertificate, networkFailure } from './network-failure.ts';
+
+const resultCause = { kind: 'certificate' } as const;
 
 export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckType<SpecOf<'tls'>> {
   return {
@@ -22,7 +24,10 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
           needsCertificate: true,
         });
         if (certificate === null)
-          return critical(`${title}: the server presented no certificate`, { hasAnswered: true });
+          return critical(`${title}: the server presented no certificate`, {
+            resultCause,
+            hasAnswered: true,
+          });
         const { validToWallMs, isAuthority, subject } = certificate;
         const days = daysLeft(certificate, clock.wallMs());
         const { warningDays, criticalDays } = limitsInDays(limits, certificate);
@@ -32,10 +37,13 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
         const range = { warning: `${warningDays}:`, critical: `${criticalDays}:`, min: null, max: null };
         const metrics = [{ name: 'days', value: days, unit: 'd', ...range }];
         if (days <= criticalDays)
-          return critical(output, { metrics, hasAnswered: true, isPrediction: days > 0 });
-        return days <= warningDays ? warning(output, { metrics }) : passing(output, { metrics });
+          return critical(output, { resultCause, metrics, hasAnswered: true, isPrediction: days > 0 });
+        return days <= warningDays ? warning(output, { resultCause, metrics }) : passing(output, { metrics });
       } catch (error) {
-        return networkFailure(error, (message) => `${title}: ${message}`);
+        const result = networkFailure(error, (message) => `${title}: ${message}`);
+        return error instanceof NetworkError && isAboutCertificate(error.code)
+          ? { ...result, resultCause }
+          : result;
       }
     },
   };

@@ -26,7 +26,6 @@ const successfulRunMsMin = 10_000;
 const jobPeriodsMax = 3;
 const hungAfterMsMin = 60_000;
 const hungAfterMsMax = 7 * 86_400_000;
-const keepsRestarting = 'it keeps restarting';
 
 export class TrackedUnit {
   #crashes: Crashes | null = null;
@@ -68,7 +67,8 @@ export class TrackedUnit {
     const stall = describeStall(unit, host);
     if (stall !== null) return { state: 'down', isExpected: true, output: `${output}; it ${stall}` };
     const crashes = this.#crashes?.update(unit, host);
-    if (crashes === 'loop') return { state: 'broken', output: `${output}; ${keepsRestarting}` };
+    if (crashes === 'loop')
+      return { state: 'broken', output: `${output}; it keeps restarting`, finding: 'crash loop' };
     if (crashes === 'not-back')
       return { state: 'broken', output: `${output}; it has not come back after a crash` };
     const changingMs = host.nowMs - (this.#changingSinceMs ?? host.nowMs);
@@ -83,7 +83,13 @@ export class TrackedUnit {
     if (isChanging || crashes === 'possible-loop' || mayFailAgain(unit, host, history))
       return { state: 'undecided', output };
     const slowLoop = this.#crashes?.slowLoop;
-    if (slowLoop) return { state: 'broken', severity: 'warning', output: `${output}; it was ${slowLoop}` };
+    if (slowLoop)
+      return {
+        state: 'broken',
+        severity: 'warning',
+        output: `${output}; it was ${slowLoop}`,
+        finding: 'slow loop',
+      };
     return { state: shouldStayActive(unit, host) ? 'working' : 'finished', output };
   }
 }
@@ -147,6 +153,7 @@ function observeRunningJob(
     // A job that has failed and now hangs has not become better.
     severity: record?.was === 'broken' ? record.status : 'warning',
     output: `${output}; it has not finished within ${durationText(limitMs, 'exact')}, and its timer cannot start it again`,
+    finding: 'hung',
   };
 }
 
@@ -154,7 +161,8 @@ function observeRunningJob(
 function mayFailAgain(unit: Unit, { nowMs }: HostState, { record }: UnitHistory): boolean {
   const startedMs = Number(unit.ExecMainStartTimestampMonotonic) / 1_000;
   if (record?.was !== 'broken' || !mayRestart(unit) || !startedMs) return false;
-  // A reboot and `systemctl restart` reset the restart counter, but need not end a crash loop.
-  const mayStillLoop = record.output.endsWith(keepsRestarting);
+  // A reboot and `systemctl restart` reset the restart counter, but need not end a crash loop. A record
+  // without a finding, which an older agent has saved, may be that of a loop too.
+  const mayStillLoop = record.finding === undefined || record.finding === 'crash loop';
   return nowMs - startedMs < (mayStillLoop ? lifetimeInLoopMsMax : successfulRunMsMin);
 }

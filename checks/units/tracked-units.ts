@@ -6,7 +6,7 @@
  * hundreds of units in the old generation of the heap, which an idle agent collects only every few hours.
  */
 import type { ItemPattern } from '../../proto/schema/definitions/pattern.ts';
-import { type ItemResult, passing, type RunContext } from '../types/check-type.ts';
+import { type ItemResult, passing, type RunContext, withCause } from '../types/check-type.ts';
 import { selectorOf } from '../types/items.ts';
 import { describe, parseUnitTable, pendingTargetsIn, type Unit } from '../types/systemctl.ts';
 import { withAdvice } from './advice.ts';
@@ -139,7 +139,8 @@ export class TrackedUnits {
     } else {
       this.#memory.remember(name, unit, observation, host);
       const result = this.#memory.records.judge(name, { ...observation, state, output });
-      const item = { name, ...withAdvice(result, unit, host) };
+      const kind = unit.ActiveState === 'failed' ? 'unit-failed' : 'unit-problem';
+      const item = { name, ...withCause(withAdvice(result, unit, host), { ...result.resultCause, kind }) };
       if (!isSameResult(item, entry.item)) entry.item = item;
     }
     // The unit may have changed between the list and its properties, and may change back before the next

@@ -9,6 +9,7 @@ import {
   boundedTexts,
   shortenedText,
 } from './bounded.ts';
+import { sentCheckCause } from './check-cause.ts';
 import { catalogDefinition } from './check-definition.ts';
 import { resultCause, votes } from './result-cause.ts';
 import { checkStatus, nodeState } from './status.ts';
@@ -180,16 +181,18 @@ export type CheckRow = z.infer<typeof checkRow>;
 /** An agent's own services and checks, without the columns that only the catalog has. */
 export const ownService = serviceRow.omit({ node: true, createIndex: true, modifyIndex: true });
 export type OwnService = z.infer<typeof ownService>;
-export const ownCheck = checkRow.omit({
-  hasAnswered: true,
-  isPrediction: true,
-  votes: true,
-  resultCause: true,
-  node: true,
-  lastChange: true,
-  serviceName: true,
-  serviceTags: true,
-  createIndex: true,
-  modifyIndex: true,
-});
+export const ownCheck = checkRow
+  .omit({
+    hasAnswered: true,
+    isPrediction: true,
+    votes: true,
+    resultCause: true,
+    node: true,
+    lastChange: true,
+    serviceName: true,
+    serviceTags: true,
+    createIndex: true,
+    modifyIndex: true,
+  })
+  .extend({ resultCause: sentCheckCause });
 export type OwnCheck = z.infer<typeof ownCheck>;

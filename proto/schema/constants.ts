@@ -212,3 +212,5 @@ export const addedSilencesMax = 100;
 export const workPhases = ['waiting', 'ready', 'running', 'checking', 'ended'] as const;
 /** The check id of the servers' warning that a receiver accepts no notifications. */
 export const deliveryCheckId = '_server_delivery';
+/** The name of that check is this and the receiver. Stored alerts have only the name, so this must not change. */
+export const deliveryNamePrefix = 'Delivery to ';

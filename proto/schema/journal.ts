@@ -7,6 +7,7 @@
 import * as z from 'zod';
 import { boundedCheckId, boundedName, boundedTexts, shortenedText } from './bounded.ts';
 import { agentSettings, ownCheck, ownService } from './catalog.ts';
+import { sentCheckCause } from './check-cause.ts';
 import { evidence } from './evidence.ts';
 import { comparedRowsMax } from './limits.ts';
 import { checkStatus } from './status.ts';
@@ -50,6 +51,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
     definition: ownCheck.shape.definition.optional(),
     status: checkStatus,
     output: shortenedText,
+    resultCause: sentCheckCause,
     cause: z.enum(['check', 'ttl', 'stale', 'operator']),
     /**
      * Time since the agent restarted, in milliseconds. It is set only if the check kept its status from
@@ -68,6 +70,7 @@ export const journalRecord = z.discriminatedUnion('kind', [
     check: boundedCheckId,
     status: checkStatus,
     output: shortenedText,
+    resultCause: sentCheckCause,
     /** A step of `rollcall repair`. It travels in this record, because a server of any level accepts that. */
     repair: z.object({ step: z.enum(['started', 'ended']), text: shortenedText }).optional(),
   }),

@@ -1,7 +1,7 @@
 /**
  * Computes a SHA-256 digest of an agent's services and checks, so that the agent and the servers can compare
- * their copies without sending them. Check output is not included, because the catalog stores only the output
- * of the last status change, which may be older than the agent's output.
+ * their copies without sending them. The output of a check and its cause are not included, because the catalog
+ * stores only those of the last status change, which may be older than the agent's.
  */
 
 import { createHash } from 'node:crypto';
@@ -9,7 +9,7 @@ import { runAtOnce, type Work } from '../runtime/slices/scheduler.ts';
 import type { OwnCheck, OwnService } from './catalog.ts';
 import type { AgentIdentity } from './journal.ts';
 
-type Comparable = Omit<OwnCheck, 'output'>;
+type Comparable = Omit<OwnCheck, 'output' | 'resultCause'>;
 
 /** Returns the digest in hexadecimal. It does not depend on the order of rows or keys. */
 export function hashRows(...rows: Parameters<typeof hashRowsInSteps>): string {
@@ -29,7 +29,7 @@ export function* hashRowsInSteps(
     yield;
   }
   for (const check of byId(checks)) {
-    hash.update(`\ncheck ${canonical({ ...check, output: '' })}`);
+    hash.update(`\ncheck ${canonical({ ...check, output: '', resultCause: undefined })}`);
     yield;
   }
   return hash.digest('hex');

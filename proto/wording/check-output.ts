@@ -15,12 +15,12 @@ export interface ReadableOutput {
   readonly body?: string;
   /**
    * Whether a failure with this output means that the answer is missing or wrong. That is not so for a slow
-   * answer, a certificate that expires soon, or a measured value.
+   * answer, a certificate that expires soon, or a measured value. Only for events and results without a cause.
    */
   readonly meansDown?: boolean;
 }
 
-const statusLine =
+export const statusLine =
   /HTTP ([A-Z]+ \S{1,2048}): (\d{3}) (.{0,100}?) ?(?:\((redirected to \S{1,300})\) )?Output: ?/;
 /** Go's form of a request without a response: `Get "https://shop/": reason`. */
 const requestError = /^([A-Z][a-z]+) "(https?:[^"]+)": (.+)/;
@@ -49,6 +49,17 @@ export function causeOf(output: string, responseMs?: number | null): string {
   const { cause } = readOutput(output);
   const isStatus = /^\d{3}[^,]*$/.test(cause) && statusLine.test(output);
   return isStatus && responseMs != null ? `${cause} in ${Math.round(responseMs)} ms` : cause;
+}
+
+/** Returns the cause for a title. That of a systemd unit is among the states that its check reports. */
+export function shortCause(output: string, isOfUnit: boolean): string {
+  const { cause } = readOutput(output);
+  const [, states, note] = (isOfUnit && /^Unit \S+: (\w+ \(.*?)(?:; (.*?))?(?:\. |$)/.exec(cause)) || [];
+  // Advice, which follows in parentheses or after `no response`, is left to the text.
+  if (states === undefined) return cause.replace(/ \([^()]{25,}\)$|(?<=^no response): .*/, '');
+  const [, result, exit] = /, result: ([\w-]+)(?: \((.*)\))?/.exec(states) ?? [];
+  const reason = note?.replace(/^it was restarted (\d+ times) after a failure within/, 'crashed $1 in');
+  return reason ?? exit ?? result ?? states;
 }
 
 /** Returns the cause and the further lines. Only a failure shows a part of the body of a response. */
@@ -88,14 +99,6 @@ export function readOutput(output: string): ReadableOutput {
   // The vote of a single agent only repeats the status.
   const votes = agents?.slice(1).filter((line) => !line.startsWith('1 of 1 ')) ?? [];
   return { ...read, cause, details: [...more, ...read.details, ...votes] };
-}
-
-/** Returns the failed assertions and a status that is no success, or null if the output has no response. */
-export function failuresOfResponse(output: string): string[] | null {
-  const found = statusLine.exec(output);
-  if (found === null) return null;
-  const failures = output.slice(0, found.index).split('\n').slice(0, -1);
-  return found[2]!.startsWith('2') ? failures : [...failures, 'the status is no success'];
 }
 
 /** Reads the output of an HTTP check: a line for each failed assertion, the status, and the body. */

@@ -2,12 +2,14 @@
  * Says in the user's words what has happened, such as `webshop is down: 502 Bad Gateway`. Notifications, the
  * web page and `rollcall problems` share these titles.
  */
+
+import { factsOfCause } from '../schema/check-cause-kinds.ts';
 import { coveredBy } from '../schema/check-labels.ts';
-import { deliveryCheckId } from '../schema/constants.ts';
+import { deliveryCheckId, deliveryNamePrefix } from '../schema/constants.ts';
 import type { NodeKind } from '../schema/node-kind.ts';
 import type { ResultCause } from '../schema/result-cause.ts';
 import { withoutEnd } from '../text/shorten.ts';
-import { causeLength, readOutput } from './check-output.ts';
+import { shortCause } from './check-output.ts';
 import { joinNames } from './join-names.ts';
 import { ownerOf, type ProblemNames, partOf, statusPhrase } from './problem-sentence.ts';
 
@@ -50,7 +52,7 @@ export interface Title {
 
 const causeLengthMax = 80;
 /** The check of a program also fails because of a certificate, or because its client is missing. */
-const notDown = /^(?:TLS |(?:fork\/)?exec\b)/;
+const notDown: ReadonlyArray<ResultCause['kind'] | undefined> = ['certificate', 'not-started'];
 /** What precedes the unit in the name of a check that a pattern has found: `systemd units: caddy.service`. */
 const beforeUnit = /^.*: (?=\S+\.(?:service|socket|timer|mount|automount|swap|path|target|scope)$)/;
 
@@ -67,7 +69,7 @@ export function titleOf(
     return isCritical ? { ...whole, phrase: serviceFailure(names.resultCause) } : whole;
   }
   if (names.check === deliveryCheckId) {
-    const receiver = names.checkName.replace('Delivery to ', '');
+    const receiver = names.checkName.replace(deliveryNamePrefix, '');
     // A receiver that may be a customer's does not read the name of another one.
     if (receiver === names.checkName)
       return isCritical
@@ -78,12 +80,11 @@ export function titleOf(
     return { ...whole, owner: receiver, subject: `Receiver ${receiver}` };
   }
   if (names.isNodeRemoved && names.serviceName === '') return whole;
-  if (names.isTie) return { ...whole, ...tieTitle(status, output, names.resultCause) };
-  const { cause, meansDown } = readOutput(output);
-  // Advice, which follows in parentheses or after `no response`, is left to the text.
-  const unit = readUnit(cause);
+  if (names.isTie) return { ...whole, ...tieTitle(status, names.resultCause) };
+  const kind = names.resultCause?.kind;
+  const { meansDown = kind === 'uplink', isNetwork } = factsOfCause(names.resultCause);
   const short = withoutEnd(
-    unit?.cause ?? cause.replace(/ \([^()]{25,}\)$|(?<=^no response): .*/, ''),
+    shortCause(output, kind === 'unit-failed' || kind === 'unit-problem'),
     causeLengthMax,
   );
   const withCause = {
@@ -114,8 +115,8 @@ export function titleOf(
         return { ...whole, part: named, subject: [owner, named].filter(Boolean).join(': ') };
       if (names.serviceName === '') {
         // A disk or a user's script may be critical while everything runs.
-        const isDown = meansDown || (coveredBy(names.labels).length > 0 && !notDown.test(output));
-        const failure = isDown ? 'is down' : unit?.hasFailed && 'has failed';
+        const isDown = meansDown || (coveredBy(names.labels).length > 0 && !notDown.includes(kind));
+        const failure = isDown ? 'is down' : kind === 'unit-failed' && 'has failed';
         const part = named.replace(beforeUnit, '');
         return {
           ...withCause,
@@ -124,7 +125,7 @@ export function titleOf(
           subject: `${part} on ${owner}`,
         };
       }
-      if (causeLength(output) > 0) return { ...withCause, part: named, subject: `${named} on ${owner}` };
+      if (isNetwork) return { ...withCause, part: named, subject: `${named} on ${owner}` };
       // One failing check takes the service down, but its recovery says nothing about the other checks.
       const part = names.isMainCheck || withCause.cause !== '' ? names.serviceName : named;
       const isDown = isCritical && !names.keepsService;
@@ -138,31 +139,23 @@ export function titleText({ subject, phrase, cause, around }: Title): string {
 }
 
 /** Words a tie, such as `web-1 cannot reach database, but office-1 can`. */
-function tieTitle(status: string, output: string, cause: ResultCause | undefined): Partial<Title> {
+function tieTitle(status: string, cause: ResultCause | undefined): Partial<Title> {
   // A tie also ends when all agents see the failure, so its end must not sound like a recovery.
   if (status !== 'warning') return { around: ['The agents no longer disagree about ', ''] };
-  const votes = (cause?.kind === 'tie' && cause.ties[0]?.votes) || [];
+  const tie = cause?.kind === 'tie' ? cause.ties[0] : undefined;
+  const votes = tie?.votes ?? [];
   const agentsWith = (wanted: string) => votes.flatMap((vote) => (vote.status === wanted ? vote.node : []));
   const [critical, warning, passing] = [agentsWith('critical'), agentsWith('warning'), agentsWith('passing')];
   const [worse, better] = critical.length > 0 ? [critical, [...warning, ...passing]] : [warning, passing];
   const silent = votes.map(({ node }) => node).filter((node) => ![...worse, ...better].includes(node));
   const phrase = 'is failing for some agents';
   if (worse.length === 0 || better.length + silent.length === 0) return { phrase };
-  const { meansDown } = readOutput(output);
+  const { meansDown } = factsOfCause(tie?.cause);
   const fault = meansDown ? 'cannot reach' : `${worse.length > 1 ? 'see' : 'sees'} a problem with`;
   const contrast = meansDown ? 'can' : `${better.length > 1 ? 'do' : 'does'} not`;
   const rest =
     better.length > 0 ? `but ${joinNames(better)} ${contrast}` : `with no result from ${joinNames(silent)}`;
   return { phrase, around: [`${joinNames(worse)} ${fault} `, `, ${rest}`] };
-}
-
-/** Finds the cause among the states that the check of a systemd unit reports. Returns null for other outputs. */
-function readUnit(line: string): { cause: string; hasFailed: boolean } | null {
-  const [, states, note] = /^Unit \S+: (\w+ \(.*?)(?:; (.*?))?(?:\. |$)/.exec(line) ?? [];
-  if (states === undefined) return null;
-  const [, result, exit] = /, result: ([\w-]+)(?: \((.*)\))?/.exec(states) ?? [];
-  const reason = note?.replace(/^it was restarted (\d+ times) after a failure within/, 'crashed $1 in');
-  return { cause: reason ?? exit ?? result ?? states, hasFailed: states.startsWith('failed ') };
 }
 
 export function serviceFailure(cause: ResultCause | undefined): string {

@@ -1,6 +1,7 @@
 /** Orders the alerts that share a notification or an incident, and limits their size. */
 
 import type { Problem } from '../../proto/schema/rpc/problems.ts';
+import { withOutput } from '../../proto/schema/with-output.ts';
 import { withoutMiddle } from '../../proto/text/shorten.ts';
 import { causeLength } from '../../proto/wording/check-output.ts';
 import { dataSize } from '../state/catalog/data-size.ts';
@@ -83,4 +84,13 @@ type Result = Pick<Alert, 'output' | 'resultCause'>;
 /** Returns the result of a problem or check as an alert holds it. */
 export function shortResult({ output, resultCause }: Result, kind: Incident['kind']): Result {
   return { output: shortOutput(output, kind), ...(resultCause && { resultCause }) };
+}
+
+/** Returns the alert with a newer result. */
+export function withResult<Shown extends Result>(
+  alert: Shown,
+  result: Result,
+  kind: Incident['kind'],
+): Shown {
+  return withOutput(alert, shortResult(result, kind));
 }

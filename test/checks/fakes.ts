@@ -33,6 +33,7 @@ export class FakeCheckTypes implements CheckTypes {
   runningMax = 0;
   status: ResultStatus = 'passing';
   output = 'fine';
+  resultCause: CheckResult['resultCause'];
   metrics: readonly Metric[] = [];
   isInconclusive = false;
   /** What a check with a pattern finds; undefined if it cannot list its items. */
@@ -66,6 +67,7 @@ export class FakeCheckTypes implements CheckTypes {
         resolve({
           status: this.status,
           output: this.output,
+          ...(this.resultCause && { resultCause: this.resultCause }),
           metrics: this.metrics,
           ...(this.isInconclusive && { isInconclusive: true }),
           ...(('pattern' in spec || spec.type === 'memory') && this.items && { items: this.items }),

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { type Resource, resources, unnamedResources } from '../../../proto/acl/permission.ts';
 import { rolePolicy, rule } from '../../../proto/acl/roles.ts';
 import { isCursorName } from '../../../proto/schema/cursor-name.ts';
-import type { Api } from '../http-api.ts';
+import { type Api, HttpError } from '../http-api.ts';
 import { Exit, exitFailed, exitUsage } from '../terminal.ts';
 
 export interface GeneratedPolicyOptions {
@@ -72,9 +72,11 @@ export async function ensurePolicies(api: Api, policies: readonly GeneratedPolic
     try {
       await api.put('/v1/acl/policy', {}, JSON.stringify(wanted));
     } catch (error) {
-      if (!(error instanceof Exit && error.message.includes('already exists'))) throw error;
+      if (!(error instanceof HttpError && error.errorCode === 'BAD_REQUEST')) throw error;
       const { Name, Rules } = wanted;
-      if ((await api.json(`/v1/acl/policy/name/${Name}`)).Rules === Rules) continue;
+      // The request is invalid if the name is taken. Without such a policy, it was refused for another reason.
+      const known = await api.json(`/v1/acl/policy/name/${Name}`).catch(() => Promise.reject(error));
+      if (known.Rules === Rules) continue;
       const text = `the policy "${Name}" exists with other rules: use it with --policy-name ${Name}, or delete it with \`rollcall acl policy delete --name ${Name}\``;
       throw new Exit(exitFailed, text);
     }

@@ -289,7 +289,7 @@ export class TargetChecks {
     const hasAnswered = status === 'critical' ? answer?.hasAnswered === true : undefined;
     const mayPredict = status === 'critical' && definition.affectsDiscovery === undefined;
     const isPrediction = (mayPredict && answer?.isPrediction) || undefined;
-    const resultCause = this.#discardsOutput ? undefined : answer?.resultCause;
+    const { resultCause } = isCurrent ? (ownFailure ?? view) : before;
     const isSameAnswer = hasAnswered === before.hasAnswered && isPrediction === before.isPrediction;
     if (isSame && output === before.output && isSameAnswer) return;
     const { target, check, revision } = before;
@@ -302,7 +302,7 @@ export class TargetChecks {
       status,
       isConfirmed,
       output,
-      ...(resultCause && { resultCause }),
+      ...(resultCause && !this.#discardsOutput && { resultCause }),
       ...(hasAnswered !== undefined && { hasAnswered }),
       ...(isPrediction && { isPrediction }),
       ...(fallbackStatus && { fallbackStatus }),

@@ -12,6 +12,7 @@ import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
 import { cutToLength, siteCheckLimits } from '../../../proto/schema/limits.ts';
 import type { RecheckResult } from '../../../proto/schema/rpc/agents.ts';
 import type { Handover, SiteCheckReport } from '../../../proto/schema/rpc/site-checks.ts';
+import { withOutput } from '../../../proto/schema/with-output.ts';
 import { LocalServices } from '../local-services.ts';
 import { LocalState } from '../local-state.ts';
 import { Registrations } from '../registrations.ts';
@@ -95,16 +96,19 @@ export class LeasedCheck {
     if (this.#outcome === undefined) return undefined;
     const { id } = this.definition;
     const { runner } = this.#services;
-    const withOutput = (row: OwnCheck) => {
+    const current = (row: OwnCheck) => {
       const view = runner.view(row.id);
-      const output = view?.result === row.status ? view.output : row.output;
-      return { ...row, status: view?.status ?? 'passing', output: cutToLength(output, outputLengthMax) };
+      const { output, resultCause } = view?.result === row.status ? view : row;
+      return withOutput(
+        { ...row, status: view?.status ?? 'passing' },
+        { output: cutToLength(output, outputLengthMax), resultCause },
+      );
     };
     const items = [...this.#state.ownChecks().filter((row) => row.id !== id), ...this.#recovered.values()];
     const memory = JSON.stringify(runner.save().find((each) => each.id === id)?.memory ?? []);
     return {
-      check: withOutput(this.#state.check(id)!),
-      items: items.slice(0, siteCheckLimits.itemsMax).map(withOutput),
+      check: current(this.#state.check(id)!),
+      items: items.slice(0, siteCheckLimits.itemsMax).map(current),
       outcome: this.#outcome,
       memory: memory.length <= siteCheckLimits.memoryLengthMax ? memory : '',
     };

@@ -6,7 +6,7 @@ import { ActionButton, ActionOutput, useAction } from '../action/action.tsx';
 import { useForm } from '../action/form.tsx';
 import { refusal } from '../action/mistakes.ts';
 import { ask } from '../action/question.tsx';
-import { change, request } from '../data/api.ts';
+import { ApiError, change, request } from '../data/api.ts';
 import { useSharedAddress } from '../data/notify-status.ts';
 import { usePolled } from '../data/polled.ts';
 import { CopyBox } from '../edit/copy.tsx';
@@ -114,8 +114,12 @@ async function ensurePolicy(role: Role): Promise<void> {
   if (role === 'on-call') return;
   const body = rolePolicy(role);
   await change('/v1/acl/policy', { body }).catch(async (error: Error) => {
-    if (!error.message.includes('already exists')) throw error;
-    if ((await request<{ Rules: string }>(`/v1/acl/policy/name/${role}`)).Rules !== body.Rules)
+    if (!(error instanceof ApiError && error.code === 'BAD_REQUEST')) throw error;
+    // The request is invalid if the name is taken. Without such a policy, it was refused for another reason.
+    const known = await request<{ Rules: string }>(`/v1/acl/policy/name/${role}`).catch(() =>
+      Promise.reject(error),
+    );
+    if (known.Rules !== body.Rules)
       throw new Error(`the policy "${role}" exists with other rules than this role has`);
   });
 }

@@ -5,11 +5,11 @@
 
 import * as z from 'zod';
 import { appliedRoutes } from '../../rpc/forwarded-routes.ts';
+import { sentCheckCause } from '../check-cause.ts';
 import { type appliedKinds, checkStatuses, definitionKinds, reportedLengthMax } from '../constants.ts';
 import type { DefinitionKind, FleetCheckDefinition } from '../definitions/applied.ts';
 import type { DefinitionProblem } from '../definitions/problem.ts';
 import { reportedTimes } from '../limits.ts';
-import { checkCause } from '../result-cause.ts';
 import type { Notice } from '../status-page.ts';
 import type { TestResult } from './agents.ts';
 import { rpcOfRoutes } from './forwarded.ts';
@@ -70,8 +70,8 @@ const targetResult = z.object({
   isPrediction: z.boolean().optional(),
   /** Output of the most recent failed run, or of the run that made the check passing. */
   output: z.string().max(reportedLengthMax),
-  /** The cause of the run of `output`. Missing with `discard_check_output`, and from an agent before 2.1. */
-  resultCause: checkCause.optional(),
+  /** The cause of the run of `output`. Missing with `discard_check_output`, and from an older agent. */
+  resultCause: sentCheckCause,
 });
 export type TargetResult = z.infer<typeof targetResult>;
 
@@ -156,7 +156,7 @@ export interface HostList {
  * the agent has not reported a result, and `failed` or `left` if the leader has no result because the agent
  * is gone.
  */
-export interface AgentView extends Pick<TargetResult, 'output'> {
+export interface AgentView extends Pick<TargetResult, 'output' | 'resultCause'> {
   readonly node: string;
   readonly status: TargetResult['status'] | 'failed' | 'left';
 }

@@ -1,11 +1,12 @@
 /** Reads the rows of a check with `once_per_site`, and compares them with the report of an agent. */
 import type { OwnCheck } from '../../../proto/schema/catalog.ts';
 import type { SiteCheckReport } from '../../../proto/schema/rpc/site-checks.ts';
+import { withOutput } from '../../../proto/schema/with-output.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { isSameData } from '../../state/fsm/plain-data.ts';
 
 /** Returns the host whose result is stored, or undefined for an item or a built-in check. */
-export function reporterOf({ definition }: OwnCheck): string | undefined {
+export function reporterOf({ definition }: Pick<OwnCheck, 'definition'>): string | undefined {
   return definition.ItemOf === undefined ? definition.AliasNode : undefined;
 }
 
@@ -36,7 +37,9 @@ export function changesOf(
   ];
   const isChanged = (row: OwnCheck) => {
     const before = known.get(row.id);
-    return !isSameData(before, withOutputs ? row : { ...row, output: before?.output });
+    // A cause is written with its output. Before the upgrade is finalized, the catalog stores none.
+    const output = (withOutputs ? row : before)?.output ?? '';
+    return !isSameData(before, withOutput(row, { output }));
   };
   return {
     put: rows.filter(isChanged),

@@ -241,7 +241,7 @@ export class TargetStatuses {
     }
     if (ties.length > 0 && (isOutdated || !ties.every(isWarnedOf))) {
       const output = ties.map((id) => tieText(id, this.#views(row, id))).join('\n');
-      const tied = ties.map((check) => ({ check, votes: votesIn(this.#views(row, check)) }));
+      const tied = ties.map((check) => tieOf(check, this.#views(row, check)));
       const resultCause = { kind: 'tie', ties: tied } as const;
       update({ check: disagreement.id, status: 'warning', output, resultCause }, this.#views(row, ties[0]!));
     } else if (warning !== undefined && ties.length === 0)
@@ -472,8 +472,8 @@ export class TargetStatuses {
     const results = this.#results(row, check);
     return this.#agents(row).map((node, at) => {
       const state = this.#leader.state().catalog.node(node)?.state ?? 'left';
-      const { status = state === 'alive' ? 'pending' : state, output = '' } = results[at] ?? {};
-      return { node, status, output };
+      const { status = state === 'alive' ? 'pending' : state, output = '', resultCause } = results[at] ?? {};
+      return { node, status, output, resultCause };
     });
   }
 }
@@ -487,11 +487,19 @@ function uncheckedText(views: readonly AgentView[]): string {
   return `The status is unknown: ${reason}.\n${output}`.trim();
 }
 
+function worstOf(views: readonly AgentView[]): AgentView | undefined {
+  return (
+    views.find(({ status }) => status === 'critical') ?? views.find(({ status }) => status === 'warning')
+  );
+}
+
+function tieOf(check: string, views: readonly AgentView[]) {
+  const cause = worstOf(views)?.resultCause;
+  return { check, votes: votesIn(views), ...(cause && { cause }) };
+}
+
 function tieText(check: string, views: readonly AgentView[]): string {
-  const { output = '' } =
-    views.find(({ status }) => status === 'critical') ??
-    views.find(({ status }) => status === 'warning') ??
-    {};
+  const { output = '' } = worstOf(views) ?? {};
   return `The agents disagree about the check ${check}, so it keeps its status: ${summaryOf(views)}.\n${output}`.trim();
 }
 
@@ -500,7 +508,9 @@ function resultOf(status: string, views: readonly AgentView[], doubt: UplinkDoub
     status,
     views.map((view) => withDoubt(view, doubt)),
   );
-  return { output, ...(status !== 'passing' && { votes: votesIn(views) }), ...causeOfDoubt(doubt) };
+  if (status === 'passing') return { output };
+  const resultCause = views.find((view) => view.status === status)?.resultCause;
+  return { output, votes: votesIn(views), ...(resultCause && { resultCause }), ...causeOfDoubt(doubt) };
 }
 
 function withDoubt<Part extends Pick<Result, 'output'>>(part: Part, doubt: UplinkDoubt | undefined): Part {

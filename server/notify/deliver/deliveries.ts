@@ -8,7 +8,7 @@ import { findOpenWarning } from '../../state/fsm/cluster/server-warnings.ts';
 import { type Incident, incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/notify/table.ts';
 import { isSameData } from '../../state/fsm/plain-data.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { shortResult } from '../alert-list.ts';
+import { withResult } from '../alert-list.ts';
 import type { DeliveryResult, ReceiverTraits } from '../notification.ts';
 import { earliest, type Now, never } from '../now.ts';
 import { noteOfDefaults } from '../records/limited-receivers.ts';
@@ -258,7 +258,7 @@ export class Deliveries {
       const row =
         alert.check === '' ? undefined : this.#options.state().problems.get(alert.node)?.get(alert.check);
       const isSame = row?.ended === null && row.status === alert.status && alert.resolvedWallMs === null;
-      return isSame ? { ...alert, ...shortResult(row, late.total > 1 ? 'combined' : 'single') } : alert;
+      return isSame ? withResult(alert, row, late.total > 1 ? 'combined' : 'single') : alert;
     });
     return { ...late, alerts };
   }

@@ -3,12 +3,13 @@
  * problems, or what is still failing.
  */
 
+import { factsOfCause } from '../../../proto/schema/check-cause-kinds.ts';
 import { outputAgeMsMax } from '../../../proto/schema/constants.ts';
 import type { ResultCause } from '../../../proto/schema/result-cause.ts';
 import type { Problem, ProblemSubject } from '../../../proto/schema/rpc/problems.ts';
 import { withoutMiddle } from '../../../proto/text/shorten.ts';
 import { durationText } from '../../../proto/time/duration.ts';
-import { causeLength, causeOf } from '../../../proto/wording/check-output.ts';
+import { causeOf } from '../../../proto/wording/check-output.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
 import { titleOf } from '../../../proto/wording/problem-title.ts';
 import { shutdownText } from '../../../proto/wording/shutdown-text.ts';
@@ -231,7 +232,7 @@ export function problemLines(
     problem.service !== '' &&
     isMainCheck === false &&
     problem.output !== '' &&
-    causeLength(problem.output) === 0
+    !factsOfCause(resultCauseOf(problem, { nodeKind })).isNetwork
   )
     lines.push(`Check: ${problem.checkName || problem.check}`);
   return lines;

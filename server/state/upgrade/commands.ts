@@ -2,6 +2,7 @@
  * Reads the Raft commands of level 7 and below, which old logs hold. Each of those has a version that is always 1,
  * and some have a twin for each later field.
  */
+import { withoutCauses } from './level-9-causes.ts';
 
 /** A command as it is in the Raft log. `catalog.register` is a list. */
 export type StoredBody = Named | readonly unknown[];
@@ -35,12 +36,14 @@ export function todaysBody(stored: StoredBody): StoredBody {
 }
 
 /**
- * Adds the version to the few commands that a server writes before it has migrated old data, such as
- * `indexes.skip`. If the server then meets an old one and stops, its operator installs the old release again,
+ * Returns a command as a cluster of this level stores it. Below level 8, that adds the version to the few
+ * commands that a server writes before it has migrated old data, such as `indexes.skip`.
+ * If the server then meets an old one and stops, its operator installs the old release again,
  * which must still be able to read the log.
  */
 export function bodyAtLevel(level: number, body: StoredBody): StoredBody {
-  if (level >= 8 || isList(body)) return body;
+  if (level >= 9 || isList(body)) return body;
+  if (level === 8) return withoutCauses(body);
   const { kind, ...fields } = body;
   return { kind, v: 1, ...fields };
 }

@@ -32,14 +32,19 @@ test.each([
 ])('the servers get the new output of a warning from %s', async (_, keys, first, second, seconds) => {
   const { local, kinds, clock, records } = localHost();
   const sent = () => records.flatMap((record) => (record.kind === 'check.output' ? record.output : []));
-  Object.assign(kinds, { status: 'warning', output: first });
+  const resultOf = (output: string) => ({
+    output,
+    resultCause: { kind: 'other', findings: [output.replace(/\d+/, '')] },
+  });
+  Object.assign(kinds, { status: 'warning' }, resultOf(first));
   local.start({ ...noFiles, checks: [define({ ...keys, interval: '10s' })] });
   await clock.settleFor(15_000);
-  kinds.output = second;
+  Object.assign(kinds, resultOf(second));
   await clock.settleFor((seconds - 30) * 1_000);
   expect(sent()).toEqual([]);
   await clock.settleFor(40_000);
   expect(sent()).toEqual([second]);
+  expect(records.at(-1)).toMatchObject(resultOf(second));
 });
 
 test('a check that is deleted from the files is removed, and one from an API client stays', () => {

@@ -22,7 +22,11 @@ test('a closed port is found at the next run, and the program gets no connection
   await once(server.close(), 'close');
   expect([whileOpen, await type.run(spec, context()), connections]).toEqual([
     { status: 'passing', output: `A program listens at port ${port}` },
-    { status: 'critical', output: `Nothing listens at TCP port ${port}` },
+    {
+      status: 'critical',
+      output: `Nothing listens at TCP port ${port}`,
+      resultCause: { kind: 'not-listening' },
+    },
     0,
   ]);
 });

@@ -24,6 +24,7 @@ test.each([
   expect(await run(keys)).toEqual({
     status: 'warning',
     output: expect.stringContaining('needs Linux'),
+    resultCause: { kind: 'other' },
     cannotCheck: true,
   });
 });

@@ -105,6 +105,7 @@ test('dns: missing records are critical', async () => {
   expect(await run({ dns_expect: ['192.0.2.7', '192.0.2.8'] })).toEqual({
     status: 'critical',
     output: 'DNS A web.test: 192.0.2.7; missing: 192.0.2.8',
+    resultCause: { kind: 'poor-answer' },
     hasAnswered: true,
   });
   expect(await run({ dns: 'nope.test' })).toMatchObject({

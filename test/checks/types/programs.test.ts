@@ -92,7 +92,7 @@ test.each([
   ['inactive/dead', { LoadState: 'not-found' }, 'critical', 'inactive (dead), unit file: not-found'],
 ])('os_service: %s with %j is %s', async (state, more, status, text) => {
   setUnit('web.service', state, more);
-  expect(await unitCheck('web.service')()).toEqual({ status, output: `Service web.service: ${text}` });
+  expect(await unitCheck('web.service')()).toMatchObject({ status, output: `Service web.service: ${text}` });
 });
 
 test.each([
@@ -117,6 +117,7 @@ test('os_service: an error of systemctl is a warning with its text', async () =>
   expect(await unitCheck('lost')()).toEqual({
     status: 'warning',
     output: 'Service lost: System has not been booted with systemd',
+    resultCause: { kind: 'other', findings: ['unmeasurable'] },
   });
 });
 

@@ -3,7 +3,7 @@
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
-import { shortResult } from '../../alert-list.ts';
+import { withResult } from '../../alert-list.ts';
 import { never } from '../../now.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { AlertDetails } from './states.ts';
@@ -35,10 +35,10 @@ export function currentDetails(
     isSame: problem?.id === told.problem && status === alert.status && healthyMs === (alert.healthyMs ?? 0),
     problem: problem?.id ?? told.problem,
     alert: {
-      ...alert,
+      ...(isHidden
+        ? alert
+        : withResult(alert, { output: currentOutput(problem), resultCause: problem.resultCause }, kind)),
       status,
-      ...(!isHidden &&
-        shortResult({ output: currentOutput(problem), resultCause: problem.resultCause }, kind)),
       sinceWallMs: Math.min(alert.sinceWallMs - unnoticedMs, reportedWallMs),
       resolvedWallMs: current === null ? Math.max(endWallMs, alert.sinceWallMs) : null,
       healthyMs: healthyMs + unnoticedMs,

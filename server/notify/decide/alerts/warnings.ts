@@ -12,10 +12,16 @@
 
 import { hash } from 'node:crypto';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import {
+  findingsMax,
+  findingsOf,
+  hasFindings,
+  isCheckCause,
+} from '../../../../proto/schema/check-cause-kinds.ts';
 import type { RouteConfig } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import { findingsOf } from '../../../../proto/wording/findings.ts';
 import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
+import { findingsIn } from '../../../state/upgrade/findings-in-output.ts';
 import { never } from '../../now.ts';
 import { type Period, type ProblemRecord, untoldName } from '../../records/problem-records.ts';
 import type { Pass } from '../reconcile/pass.ts';
@@ -28,9 +34,8 @@ const endsAfterMsMax = 15 * 60_000;
 const furtherFindingPauseMs = 3_600_000;
 /** By how much the pass at the end of a start period may be late. */
 const lateMs = 1_000;
-/** Beyond these numbers, the oldest periods and findings are forgotten. */
+/** Beyond this number, the oldest periods are forgotten. */
 const periodsMax = 200;
-const findingsMax = 20;
 
 type Warning = ProblemRecord['warning'];
 
@@ -40,11 +45,22 @@ function lastingWaitMs(route: RouteConfig | undefined): number {
   return isForWarnings && route.delayMs ? route.delayMs + route.groupWaitMs : 0;
 }
 
-function hashedFindings({ input: { state } }: Pass, { node, check, output }: Problem): string[] {
-  const host = state.catalog.node(node);
+/** Begins a finding that its result has named, as opposed to the hash of one that was read from an output. */
+const namedMark = '#';
+
+function findingsOfProblem(pass: Pass, problem: Problem): string[] {
+  const { catalog } = pass.input.state;
+  const { node, check, output, resultCause } = problem;
+  const host = catalog.node(node);
   // Another program writes the output of a node that was registered over HTTP.
   if (isReservedCheckId(check) || (host?.external && host.appliedAs === undefined)) return [];
-  return findingsOf(state.catalog.check(node, check)?.type ?? '', output)
+  const type = catalog.check(node, check)?.type ?? '';
+  if (!hasFindings(type)) return [];
+  // A warning that began without a cause keeps using its output. Otherwise the upgrade would look like a finding.
+  const known = [pass.before.progress.get(problem.id), ...pass.alertsOf(problem).map(({ told }) => told)];
+  const areNamed = known.every((each) => each?.warning?.findings[0]?.startsWith(namedMark) ?? true);
+  if (isCheckCause(resultCause) && areNamed) return findingsOf(resultCause).map((name) => namedMark + name);
+  return findingsIn(type, output)
     .slice(0, findingsMax)
     .map((finding) => hash('sha256', finding).slice(0, 8));
 }
@@ -54,7 +70,7 @@ export function warningOf(pass: Pass, problem: Problem, isAcknowledged: boolean)
   const isPresent = problem.severity === 'warning' && problem.ended === null && problem.paused === '';
   if (!isPresent) return undefined;
   const before = pass.before.progress.get(problem.id)?.warning;
-  const findings = hashedFindings(pass, problem);
+  const findings = findingsOfProblem(pass, problem);
   return {
     findings,
     sinceClusterMs: before?.findings.join() === findings.join() ? before.sinceClusterMs : pass.now.clusterMs,
@@ -167,7 +183,7 @@ export function toldWarning(
   const name = untoldName(receiver, problem.key);
   if (pass.before.flap.has(name) || pass.changedFlaps.has(name)) storePeriods(pass, problem, receiver, []);
   const isFurther = hasFurtherFinding(pass.record(problem.id)?.warning, known);
-  const findings = new Set([...(known?.warning?.findings ?? []), ...hashedFindings(pass, problem)]);
+  const findings = new Set([...(known?.warning?.findings ?? []), ...findingsOfProblem(pass, problem)]);
   return {
     endsAfterMs: Math.min(endsAfterMsMax, lastingWaitMs(pass.recipient(problem, receiver, 'warning')?.route)),
     findings: [...findings].slice(-findingsMax),

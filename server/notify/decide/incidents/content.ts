@@ -6,7 +6,7 @@ import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
-import { alertsPerHost, hostOfAlert, namedAlertsMax, orderedAlerts, shortResult } from '../../alert-list.ts';
+import { alertsPerHost, hostOfAlert, namedAlertsMax, orderedAlerts, withResult } from '../../alert-list.ts';
 import { type Alert, alertsMax, eventLogReceiver, type NotificationKind } from '../../notification.ts';
 import type { NewNotification, QueuedNotification } from '../../records/records.ts';
 import {
@@ -135,7 +135,7 @@ function sinceImprovement(pass: Pass, told: ToldAlert): ToldAlert {
 function withCurrentWarning(pass: Pass, told: ToldAlert, kind: Incident['kind']): ToldAlert {
   const problem = told.current === 'warning' ? pass.problem(told.problem) : undefined;
   if (problem === undefined || pass.suppression(problem) !== null) return told;
-  return { ...told, alert: { ...told.alert, ...shortResult(problem, kind) } };
+  return { ...told, alert: withResult(told.alert, problem, kind) };
 }
 
 /** Builds the content of a `firing` or `outage` notification, including what is known about the cause. */
@@ -226,7 +226,7 @@ export function contentWithCauses(
     ...contentOf(scope === '' ? 'firing' : 'outage', alerts),
     ...(only &&
       pass.suppression(only) === null && {
-        alerts: [{ ...alerts[0]!.alert, ...shortResult(only, 'single') }],
+        alerts: [withResult(alerts[0]!.alert, only, 'single')],
       }),
     ...(scope !== '' && { note: scope }),
     ...(context !== '' && { context }),

@@ -1,7 +1,7 @@
 import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
-import { shortOutput, shortResult } from '../../alert-list.ts';
+import { shortOutput, withResult } from '../../alert-list.ts';
 import { earliest } from '../../now.ts';
 import { combinedLane, summaryLane } from '../../records/records.ts';
 import { commentLines, stillFailingText } from '../../word/context-text.ts';
@@ -219,7 +219,7 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
     if (!needsAttention(pass, told)) return receiver.isForPeople ? [] : told;
     return {
       ...told,
-      alert: { ...told.alert, ...shortResult(problemOf(pass, told), incident.kind) },
+      alert: withResult(told.alert, problemOf(pass, told), incident.kind),
     };
   });
   return notify(

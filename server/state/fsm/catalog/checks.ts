@@ -40,7 +40,7 @@ export function writeCheck(
 ): boolean {
   const before = change.catalog.check(input.node, input.id);
   const hasTurned = before?.status !== input.status;
-  const kept = before !== undefined && !hasTurned && output === 'ofStatus' ? before.output : input.output;
+  const kept = before !== undefined && !hasTurned && output === 'ofStatus' ? before : input;
   // List every key explicitly instead of spreading `input`. Objects with the same key order are several times
   // faster to create and read.
   const row: CheckRow = {
@@ -49,7 +49,7 @@ export function writeCheck(
     name: input.name,
     notes: input.notes,
     status: input.status,
-    output: kept,
+    output: kept.output,
     lastChange: before === undefined || hasTurned ? time || change.time : before.lastChange,
     serviceId: input.serviceId,
     serviceName: input.serviceName,
@@ -61,7 +61,7 @@ export function writeCheck(
   };
   if (input.hasAnswered !== undefined) row.hasAnswered = input.hasAnswered;
   if (input.isPrediction) row.isPrediction = true;
-  if (input.votes || input.resultCause) Object.assign(row, ruleOf(change.state, causeFields)(input));
+  if (kept.votes || kept.resultCause) Object.assign(row, ruleOf(change.state, causeFields)(kept));
   if (before !== undefined && isSame(before, row)) return false;
   change.catalog.putCheck(row);
   return true;

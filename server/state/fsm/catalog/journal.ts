@@ -21,6 +21,7 @@ import { isRemoteHost, type NodeRow } from '../../../../proto/schema/catalog.ts'
 import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import { agentIdentity, type JournalRecord, journalRecord } from '../../../../proto/schema/journal.ts';
 import { revisionBefore } from '../../../../proto/schema/journal-revision.ts';
+import { withOutput } from '../../../../proto/schema/with-output.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import type { AclState } from '../acl/state.ts';
 import { maintenanceAuthor } from '../acl/user-name.ts';
@@ -282,7 +283,7 @@ function applyRecord(
       applyStatus(change, node, record, { Cause: record.cause, ...marks }, rows);
       return;
     case 'check.output':
-      if (!isReservedCheckId(record.check)) rows.putOutput(record.check, record.status, record.output);
+      if (!isReservedCheckId(record.check)) rows.putOutput(record.check, record);
       if (record.repair) ruleOf(change.state, emitRepair)(change, node, record.check, record.repair, marks);
       return;
     case 'check.put':
@@ -376,9 +377,9 @@ function applyStatus(
   // removed.
   if (!mayWriteCheckId('agent', record.check) || isMaintenanceId(record.check)) return;
   const before = change.catalog.check(node, record.check);
-  const { status, output } = record;
+  const { status, output, resultCause } = record;
   if (before !== undefined) {
-    rows.putCheck({ ...before, status, output }, marks);
+    rows.putCheck(withOutput({ ...before, status }, record), marks);
     return;
   }
   const found = checkInput(change, node, {
@@ -387,6 +388,7 @@ function applyStatus(
     notes: '',
     status,
     output,
+    resultCause,
     serviceId: record.service?.id ?? '',
     type: '',
     definition: record.definition ?? {},

@@ -16,6 +16,7 @@ import {
 } from '../../../../proto/schema/built-in-checks.ts';
 import type { OwnService } from '../../../../proto/schema/catalog.ts';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
+import { withOutput } from '../../../../proto/schema/with-output.ts';
 import { dataSize, sizeChange } from '../../catalog/data-size.ts';
 import { type AppliedSelectors, fleetCheckOf, isRemovedFleetCheck } from '../applied-selection.ts';
 import type { Change } from '../change.ts';
@@ -111,7 +112,8 @@ export function statusOnly({ catalog }: Pick<Change, 'catalog'>, input: CheckInp
   // Copy the text through a Buffer, because a plain slice would keep the whole output in memory and could end
   // in half a character.
   const output = isLong ? `${Buffer.from(input.output.slice(0, shortOutputLength))}…` : input.output;
-  return before && { ...before, status: input.status.slice(0, shortOutputLength), output };
+  const status = input.status.slice(0, shortOutputLength);
+  return before && withOutput({ ...before, status }, { output, resultCause: input.resultCause });
 }
 
 /**
@@ -169,7 +171,7 @@ export class LimitedRows {
     }
     // Measure the check as it will be stored: the catalog keeps the old output while the status stays the
     // same.
-    const stored = before?.status === input.status ? { ...input, output: before.output } : input;
+    const stored = before?.status === input.status ? withOutput(input, before) : input;
     const isBuiltIn = input.id.startsWith(agentPrefix) || input.id === nodeMaintenance;
     const growth = checkGrowth(change, stored);
     const isFitting = this.#fits(growth) || this.#fits(growth, this.#shareOf(input));
@@ -177,7 +179,7 @@ export class LimitedRows {
       return putCheck(change, input, meta, 'ofStatus');
     const short = statusOnly(change, input);
     const isOnlyOutput =
-      before && this.#fits(checkGrowth(change, { ...input, status: before.status, output: before.output }));
+      before && this.#fits(checkGrowth(change, withOutput({ ...input, status: before.status }, before)));
     if (short !== undefined && isOnlyOutput)
       return putCheck(change, { ...input, output: short.output }, meta, 'ofStatus');
     this.refused += 1;
@@ -191,10 +193,10 @@ export class LimitedRows {
   }
 
   /** Replaces the output of a check, if the check has this status and the output fits. */
-  putOutput(id: string, status: string, output: string): void {
+  putOutput(id: string, result: Pick<CheckInput, 'status' | 'output' | 'resultCause'>): void {
     const before = this.#change.catalog.check(this.#node, id);
-    if (before?.status !== status) return;
-    const input = { ...before, output };
+    if (before?.status !== result.status) return;
+    const input = withOutput(before, result);
     if (this.#fits(checkGrowth(this.#change, input))) writeCheck(this.#change, input);
   }
 

@@ -2,6 +2,8 @@
  * Presents the warnings of the servers about themselves, such as a full disk, as problems, so that they
  * appear in the same list.
  */
+
+import { deliveryNamePrefix } from '../../../../proto/schema/constants.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { ServerWarning } from '../cluster/server-warnings.ts';
 import { isLimitName, sharedLimits } from '../shared-limits.ts';
@@ -16,7 +18,7 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
   const names = {
     voter: 'Raft voter',
     disk: 'Free space of data_dir',
-    delivery: subject === '' ? 'Delivery of notifications' : `Delivery to ${subject}`,
+    delivery: subject === '' ? 'Delivery of notifications' : deliveryNamePrefix + subject,
     notify: 'Notifications',
     config: subject === 'definitions' ? 'Applied definitions' : 'Configuration of notifications',
     maintenance: 'Maintenance without an end',

@@ -79,6 +79,7 @@ test.each([
   expect(await run(realCheckHost('test', root), keys)).toEqual({
     status: 'warning',
     output: expect.stringContaining(`--volume /:${root}:ro,rslave`),
+    resultCause: { kind: 'other' },
     cannotCheck: true,
   });
 });

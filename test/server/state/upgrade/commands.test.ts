@@ -25,3 +25,20 @@ test('what a server writes before it migrates old data has the version that the 
   const body = { kind: 'indexes.skip' };
   expect([7, 8].map((level) => bodyAtLevel(level, body))).toEqual([{ ...body, v: 1 }, body]);
 });
+
+test('the results of agents keep their cause only from level 9 on', () => {
+  const bodiesWith = (cause: object) => {
+    const check = { id: 'disk', output: 'full', ...cause };
+    const records = [
+      { kind: 'check.put', check },
+      { kind: 'check.status', check: 'disk', ...cause },
+    ];
+    return [
+      { kind: 'journal', records },
+      { kind: 'sync', checks: [check] },
+    ];
+  };
+  const bodies = bodiesWith({ resultCause: { kind: 'other' } });
+  expect(bodies.map((body) => bodyAtLevel(8, body))).toStrictEqual(bodiesWith({}));
+  expect(bodies.map((body) => bodyAtLevel(9, body))).toStrictEqual(bodies);
+});
