@@ -11,8 +11,8 @@ import { versionPrefix } from '../containers/api-version.ts';
 import { readDockerService, type ShowProperties } from '../containers/engine-service.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
+import { exitStatus } from '../script/exit-status.ts';
 import { type CheckResult, type CheckType, critical, ifDenied } from './check-type.ts';
-import { exitStatus } from './script.ts';
 
 export { showWithSystemctl } from '../containers/engine-service.ts';
 
@@ -23,6 +23,7 @@ const responseBytesMax = 65_536;
  * Size of a frame header in Docker's output stream: the stream number, three zero bytes, and a 4-byte length.
  */
 const frameHeaderBytes = 8;
+const stdoutNumber = 1;
 
 export function dockerCheck(
   http: HttpClient,
@@ -113,16 +114,19 @@ function resultOf(
   }
   const whole = joinFrames(stream, Math.max(outputBytesMax, perfdataBytesMax));
   const metrics = parsePerfdata(whole);
-  return { status: exitStatus(ExitCode, whole, spec), output, metrics, details: { exitCode: ExitCode } };
+  const stdout = joinFrames(stream, perfdataBytesMax, stdoutNumber);
+  const status = exitStatus(ExitCode, { stdout, output: whole }, spec);
+  return { status, output, metrics, details: { exitCode: ExitCode } };
 }
 
-/** Joins the frames in which the Docker engine sends stdout and stderr into one text. */
-function joinFrames(stream: Uint8Array, outputBytesMax: number): string {
+/** Joins the frames in which the Docker engine sends stdout and stderr into one text, or only those of one stream. */
+function joinFrames(stream: Uint8Array, outputBytesMax: number, onlyNumber?: number): string {
   const output = new OutputBuffer(outputBytesMax);
   const frames = Buffer.from(stream);
   for (let start = frameHeaderBytes; start <= frames.length;) {
     const end = start + frames.readUInt32BE(start - 4);
-    output.push(frames.subarray(start, end));
+    if (onlyNumber === undefined || frames[start - frameHeaderBytes] === onlyNumber)
+      output.push(frames.subarray(start, end));
     start = end + frameHeaderBytes;
   }
   return textOf(output.bytes());

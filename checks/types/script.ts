@@ -5,6 +5,7 @@ import { formatDuration } from '../../proto/time/duration.ts';
 import { openFileErrors } from '../open-file-limits.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
+import { exitStatus } from '../script/exit-status.ts';
 import type { Sandbox, SandboxResult } from '../script/sandbox.ts';
 import {
   hasCheckedNothing,
@@ -12,7 +13,6 @@ import {
   reportsUnknown,
   restrictionAdvice,
 } from '../script/script-advice.ts';
-import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, cannotCheck, critical } from './check-type.ts';
 
 export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
@@ -20,7 +20,9 @@ export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
     async run(spec, context) {
       // Capture more output than the check keeps, so that metrics in a long output are not cut off.
       const outputBytesMax = Math.max(context.outputBytesMax, perfdataBytesMax);
-      const run = await sandbox.run(spec, { ...context, outputBytesMax });
+      // One pipe keeps the order of the lines, so the streams get two only if the status depends on them.
+      const request = { ...spec, separatesStreams: spec.warningExitCodes === undefined };
+      const run = await sandbox.run(request, { ...context, outputBytesMax });
       if (!run.ok) return cannotCheck(run.reason);
       return resultOf(run, truncate(run.result, context.outputBytesMax), context.timeoutMs, spec);
     },
@@ -55,7 +57,8 @@ function resultOf(
   const whole = textOf(result.output);
   const isUnchecked = hasCheckedNothing(exitCode, whole);
   const isOwnFailure = isUnchecked || advice !== '' || reportsOwnFailure(exitCode, whole);
-  const status = isUnchecked ? 'critical' : exitStatus(exitCode, whole, spec);
+  const stdout = result.stdout === undefined ? '' : textOf(result.stdout);
+  const status = isUnchecked ? 'critical' : exitStatus(exitCode, { stdout, output: whole }, spec);
   return {
     status,
     ...(isOwnFailure && { cannotCheck: true }),
@@ -64,27 +67,6 @@ function resultOf(
     metrics: parsePerfdata(whole),
     details,
   };
-}
-
-/** A program, or a single command of a shell, in the folder where Debian, Red Hat, SUSE, Arch or Nagios itself installs plugins. */
-const pluginPath = /^\S*\/(?:nagios\/(?:plugins|libexec)|monitoring-plugins)\/[^;&|\n]+$/;
-
-/**
- * Maps an exit code to a status. `exitCode` is null if the program was killed by a signal. Most programs exit
- * with 1 when they fail, so that code is a warning only if the program follows the convention of Nagios.
- */
-export function exitStatus(
-  exitCode: number | null,
-  output: string,
-  { args, warningExitCodes }: Pick<SpecOf<'script' | 'docker'>, 'args' | 'warningExitCodes'>,
-): ResultStatus {
-  if (exitCode === 0) return 'passing';
-  if (warningExitCodes) return warningExitCodes.some((code) => code === exitCode) ? 'warning' : 'critical';
-  // Some plugins leave out the word, as check_smtp does after a wrong greeting.
-  const isPlugin = /^.*\bWARNING\b/.test(output.trimStart()) || args.some((arg) => pluginPath.test(arg));
-  // Python may have logged a WARNING before it crashed.
-  const hasCrashed = output.includes('Traceback (most recent call last):');
-  return exitCode === 1 && isPlugin && !hasCrashed ? 'warning' : 'critical';
 }
 
 const startErrors: Readonly<Record<string, string>> = {

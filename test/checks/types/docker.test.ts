@@ -38,6 +38,7 @@ const engine = await new HttpServer(({ url, body }) => {
   return {
     stream: (response) => {
       if (id === 'hang') return response.flushHeaders();
+      if (id!.startsWith('warn')) response.write(frame(Number(id!.at(-1)), 'WARNING: slow\n'));
       response.write(frame(1, 'out\n'));
       response.end(frame(2, 'err | n=3\n'));
     },
@@ -68,6 +69,16 @@ test.each([
     status,
     output: 'out\nerr | n=3\n',
     details: { exitCode: Number(code) },
+  });
+});
+
+test.each([
+  ['1', 'warning'],
+  ['2', 'critical'],
+])('exit code 1 after a WARNING in stream %s is %s', async (stream, status) => {
+  expect(await run('web', ['warn', '1', stream])).toMatchObject({
+    status,
+    output: 'WARNING: slow\nout\nerr | n=3\n',
   });
 });
 

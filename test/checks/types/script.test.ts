@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { exitStatus } from '../../../checks/types/script.ts';
+import { exitStatus } from '../../../checks/script/exit-status.ts';
 import { context, realSandbox, script, shell } from '../real-host.ts';
 
 const { checkType, sandbox } = realSandbox();
@@ -25,6 +25,18 @@ test.each([
   ['true', 'passing', ''],
 ])('%s is %s', async (text, status, output) => {
   expect(await run(text)).toMatchObject({ status, output });
+});
+
+test.each([
+  ['echo WARNING: unstable interface >&2', {}, 'critical'],
+  ['echo WARNING: old collation >&2; echo no such table', {}, 'critical'],
+  ['echo WARNING: unstable interface >&2', { warning_exit_codes: [1] }, 'warning'],
+  ['echo deprecated option >&2; echo DISK WARNING', {}, 'warning'],
+  ['echo DISK WARNING; echo "Traceback (most recent call last):" >&2', {}, 'critical'],
+])('exit code 1 after `%s` with %j is %s, and the output has both streams', async (text, keys, status) => {
+  const result = await run(`${text}; exit 1`, keys);
+  expect(result.status).toBe(status);
+  for (const [, line] of text.matchAll(/echo "?([\w :]*\w)/g)) expect(result.output).toContain(line);
 });
 
 test("a missing program is critical with Consul's text", async () => {
@@ -101,7 +113,7 @@ test.each([
   ['/usr/local/bin/check_smtp', 'Invalid SMTP response received from host: hello', 'critical'],
   ['/opt/check.py', 'WARNING:root:slow\nTraceback (most recent call last):', 'critical'],
 ])('exit code 1 of %s with the output %j is %s', (program, output, status) => {
-  expect(exitStatus(1, output, { args: [program] })).toBe(status);
+  expect(exitStatus(1, { stdout: output, output }, { args: [program] })).toBe(status);
 });
 
 test('a search of the journal does not pass without access to it (systemd 252)', async () => {
