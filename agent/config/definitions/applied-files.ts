@@ -12,6 +12,10 @@ import {
   uniqueName,
 } from '../../../proto/schema/definitions/applied.ts';
 import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
+import {
+  indexOfJoinedAddresses,
+  joinedAddressesText,
+} from '../../../proto/schema/notify/joined-addresses.ts';
 import { explainUnknownKey } from '../../../proto/wording/unknown-key.ts';
 import { type Problem, Problems } from '../problems.ts';
 import { keysAt } from '../schema.ts';
@@ -139,6 +143,7 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
     if (key === 'notify') {
       if (toPlain(value) !== useFiles)
         validateSettings(map([[key, { keyAt, value }]], tree.at), problems, isFilledByServers);
+      refuseJoinedAddresses(value, problems);
       entries.set(key, { keyAt, value });
     } else if (key === 'status_page') {
       validateSettings(map([[key, { keyAt, value }]], tree.at), problems, () => false);
@@ -171,6 +176,15 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
 function isFilledByServers(node: SourceNode | undefined): boolean {
   if (node?.kind === 'map') return [...node.entries.values()].some(({ value }) => isFilledByServers(value));
   return hasUnresolvedRef(node) || (node?.kind === 'scalar' && node.value === hiddenValue);
+}
+
+/** The servers refuse these too, but `validate` does not ask them. */
+function refuseJoinedAddresses(notify: SourceNode, problems: Problems): void {
+  for (const [index, receiver] of [Object(toPlain(notify)).receivers].flat().entries()) {
+    const at = indexOfJoinedAddresses(receiver);
+    const path = ['receivers', index, 'to', at];
+    if (at >= 0) problems.error(placeOfValue(notify, path), ['notify', ...path], joinedAddressesText);
+  }
 }
 
 /** Merges `notify` as a server merges its files. */

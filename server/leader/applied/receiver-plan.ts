@@ -65,7 +65,7 @@ export function parseReceiver(state: Readonly<State>, given: unknown): ReceiverC
   });
   const error = findAppliedError({ receivers: [receiver] });
   if (error !== null) throw invalidAt(error.path.slice(2), error.message);
-  const joinedAt = indexOfJoinedAddresses(receiver as ReceiverConfig);
+  const joinedAt = indexOfJoinedAddresses(receiver);
   if (joinedAt >= 0) throw invalidAt(['to', joinedAt], joinedAddressesText);
   return receiver as ReceiverConfig;
 }

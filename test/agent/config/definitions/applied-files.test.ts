@@ -74,3 +74,13 @@ test.each([
   const { problems } = await readAppliedFiles([folder]);
   expect(problems).toMatchObject([{ level: 'error', message: expect.stringContaining(advice) }]);
 });
+
+test('joined mail addresses are an error without asking the servers', async () => {
+  const mail = { name: 'mail', type: 'email', server: 'smtp:587', from: 'a@example.com' };
+  const withRecipient = (entry: string) => {
+    put('notify.yaml', JSON.stringify({ notify: { receivers: [{ ...mail, to: [entry] }] } }));
+    return problemsOf(false);
+  };
+  expect(await withRecipient('Bob <i@example.com>')).toEqual([]);
+  expect(await withRecipient('h@example.com, Bob <i@example.com>')).toEqual(['error notify.yaml']);
+});
