@@ -97,6 +97,10 @@ export function command(io: Io): Command {
       }
       const lines = [
         ...answer.Changes.flatMap((change) => linesOf(change, answer.Timezone)),
+        ...(answer.Uncompared ?? []).map(
+          ({ Kind, Name, Keys }) =>
+            `? ${definitionKindNames[Kind]} ${Name}, not compared: ${Keys.join(', ')}`,
+        ),
         ...movedLines(answer, options),
         ...reroutedLines(answer, options),
         ...prunedLines(answer.Changes, options.dryRun === true),
@@ -190,8 +194,10 @@ function hostsText({ Count, Names }: AffectedHosts['Gaining']): string {
   return `${hostCount(Count)}: ${Names.join(', ')}${more}`;
 }
 
-function summary({ Changes, Unchanged, Offset }: ApiApplyResult, { dryRun }: Options): string {
+function summary({ Changes, Unchanged, Uncompared, Offset }: ApiApplyResult, { dryRun }: Options): string {
   const count = (action: Change['Action']) => Changes.filter(({ Action }) => Action === action).length;
+  if (Changes.length === 0 && Uncompared)
+    return 'Dry run: the hidden values may differ. All others are as stored.';
   if (Changes.length === 0) return `No differences (${Unchanged} unchanged).`;
   if (dryRun) {
     return `Dry run: ${count('add')} to add, ${count('change')} to change, ${count('remove')} to remove, ${Unchanged} unchanged.`;

@@ -5,6 +5,7 @@
 
 import type { Sandbox } from '../../../checks/script/sandbox.ts';
 import { messageOf } from '../../../proto/errors.ts';
+import { hidden } from '../../../proto/secrets/secrecy.ts';
 import { hideInUrl } from '../../../proto/secrets/shown.ts';
 import type { WatchHandler } from '../../config/agent-config.ts';
 import { loadUndici, type WatchResponse } from './watch-query.ts';
@@ -38,7 +39,8 @@ async function sendResponse(
   { index, body }: WatchResponse,
   signal: AbortSignal,
 ): Promise<string | null> {
-  const url = hideInUrl(handler.url);
+  // As with a receiver, whoever knows the path can send to it.
+  const url = hideInUrl(handler.url).replace(/(?<=\/\/[^/?#]+)[/?#].+/s, `/${hidden}`);
   const { Agent, request } = await loadUndici();
   // HTTP/2 refuses some headers that a handler may have, such as a second `Content-Type`.
   const dispatcher = new Agent({ allowH2: false, connect: { rejectUnauthorized: !handler.tlsSkipVerify } });

@@ -173,6 +173,13 @@ export interface TestAnswer {
   readonly names: string[];
 }
 
+/** The hidden values of one definition that a reviewer has written out, and that a dry run did not compare. */
+export interface Uncompared {
+  readonly kind: AppliedChange['kind'];
+  readonly name: string;
+  readonly keys: readonly string[];
+}
+
 export const appliedRpc = {
   ...rpcOfRoutes(appliedRoutes),
   /**
@@ -204,6 +211,8 @@ export const appliedRpc = {
   ).returns<{
     changes: readonly AppliedChange[];
     unchanged: number;
+    /** Missing if there are none. */
+    uncompared?: readonly Uncompared[];
     warnings: readonly string[];
     rerouted: Rerouted;
     offset: number;

@@ -24,7 +24,13 @@ import type { State } from '../../state/fsm/state.ts';
 import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
 import { hostToAdd } from './local-targets.ts';
 import { needsOf } from './obstacles.ts';
-import { hasSameRequests, hasVisibleSecret, hideSecrets, keepSecrets } from './target-secrets.ts';
+import {
+  hasSameRequests,
+  hasVisibleSecret,
+  hideSecrets,
+  keepSecrets,
+  writtenSecrets,
+} from './target-secrets.ts';
 import { definitionWithZones, type Zoned } from './timezones.ts';
 
 /** The id of the author's token or login if the author is only an editor, and null for an operator. */
@@ -44,8 +50,8 @@ export interface Submitted<Kind extends DefinitionKind> {
   readonly keptZone?: string | undefined;
   /** See `AppliedRow.clusterZone`. */
   readonly clusterZone?: string;
-  /** Set in a review if the definition has values that may differ from the stored ones unnoticed. */
-  readonly isUncompared?: true;
+  /** Set in a review: the keys whose values may differ from the stored ones unnoticed. */
+  readonly uncomparedKeys?: readonly string[];
 }
 
 /**
@@ -121,7 +127,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
       marks,
       keptZone,
       ...(clusterZone && { clusterZone }),
-      ...(before && isReview && !isDeepStrictEqual(compared(given), given) && { isUncompared: true }),
+      ...(before && isReview && { uncomparedKeys: writtenSecrets(given as object) }),
     },
   };
 }

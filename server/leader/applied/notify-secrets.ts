@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { hiddenValue, plainValueAt } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
+import type { Uncompared } from '../../../proto/schema/rpc/applied.ts';
 import { hideInCheck } from '../../../proto/secrets/shown.ts';
 import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import { markChanged } from './target-secrets.ts';
@@ -74,24 +75,33 @@ export function hideSecrets(destination: unknown, before?: unknown): unknown {
  * place. If there is none, a destination is changed, because an equal one would count as a renamed receiver.
  */
 export function withoutGuesses(given: unknown, stored: NotifySettings) {
-  const uncompared = new Set<string>();
-  const replace = (name: string, destination: unknown, before: unknown) =>
-    mapSecrets(destination, (value, path) => {
+  const uncompared: Uncompared[] = [];
+  const replace = (kind: Uncompared['kind'], name: string, destination: unknown, before: unknown) => {
+    const keys: string[] = [];
+    const replaced = mapSecrets(destination, (value, path) => {
       if (typeof value === 'string' && value.includes('(hidden')) return value;
       const secret = plainValueAt(before, path);
-      if (secret !== undefined && !onlyReference.test(String(secret))) {
-        uncompared.add(name);
+      if (
+        secret !== undefined &&
+        !onlyReference.test(String(secret)) &&
+        isInPlace(path, destination, before)
+      ) {
+        keys.push(formatPath(path));
         return secret;
       }
       if (typeof value !== 'string' || !/^(?:urls?|args|routing_key)$/.test(`${path[0]}`)) return value;
       const salt = randomBytes(16).toString('hex');
       return path[0] === 'routing_key' ? salt : `${value}/${salt}`;
     });
+    if (keys.length > 0) uncompared.push({ kind, name, keys });
+    return replaced;
+  };
   const { receivers, heartbeat } = Object(given);
   const ofReceiver = (receiver: unknown) => {
     const name = plainValueAt(receiver, ['name']);
     return isRecord(receiver)
       ? replace(
+          'receivers',
           `${name}`,
           receiver,
           stored.receivers?.find((each) => each.name === name),
@@ -102,10 +112,25 @@ export function withoutGuesses(given: unknown, stored: NotifySettings) {
     ? {
         ...given,
         ...(Array.isArray(receivers) && { receivers: receivers.map(ofReceiver) }),
-        ...(isRecord(heartbeat) && { heartbeat: replace('heartbeat', heartbeat, stored.heartbeat) }),
+        ...(isRecord(heartbeat) && {
+          heartbeat: replace('notify', 'heartbeat', heartbeat, stored.heartbeat),
+        }),
       }
     : given;
-  return { source: JSON.stringify(block ?? null), uncompared: [...uncompared].map((name) => ({ name })) };
+  return { source: JSON.stringify(block ?? null), uncompared };
+}
+
+/**
+ * Whether the stored value may take this place. After another option than before, the secret of `--pin 1234` would
+ * be shown. A word that is hidden too is replaced by the stored one, but only if it is in its place as well.
+ */
+function isInPlace(path: Path, given: unknown, stored: unknown): boolean {
+  const [key, at] = path;
+  if (key !== 'args' || typeof at !== 'number') return true;
+  const [shown, before] = [given, stored].map((each) => [Object(hideSecrets(each)).args].flat());
+  if (shown![at] !== before![at]) return false;
+  if (shown![at - 1] === hiddenValue) return isInPlace([key, at - 1], given, stored);
+  return shown![at - 1] === before![at - 1];
 }
 
 /** Returns the applied block as `rollcall export` prints it. */

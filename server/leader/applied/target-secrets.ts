@@ -186,7 +186,11 @@ function fill(key: string, given: unknown, stored: unknown, mayReadSecrets: bool
       const items = item.map((each, at) =>
         !hasHidden(each) || covers(masked[at - 1], shown[at - 1]) ? inner(each, at) : undefined,
       );
-      return items.includes(undefined) ? undefined : items;
+      if (items.includes(undefined)) return undefined;
+      // After another word than before, a secret such as that of `--pin 1234` could be shown.
+      const next = Object(hideInSetting(key, items));
+      const isRevealed = item === given && item.some((each, at) => hasHidden(each) && next[at] !== shown[at]);
+      return isRevealed ? undefined : items;
     }
     if (!isRecord(item) || !isRecord(shown)) return undefined;
     const entries = entriesOf(item).map(([name, each]) => [name, inner(each, name)]);

@@ -15,12 +15,12 @@ const target = (name: string, check: object) => ({
   checks: [{ id: 'c', interval: '1s', http, ...check }],
 });
 const shop = (code: string, more = {}) =>
-  target('shop', { header: { 'X-Code': code }, proxy: 'none', ...more });
+  target('shop', { header: { 'X-Key': code }, proxy: 'none', ...more });
 
 describeWithNamespace('the token of an editor', [], () => {
   const agent = useIsolatedAgent(({ url, headers }) => ({
     ...(url === '/moved' && { status: 302, headers: { Location: 'http://localhost:1/' } }),
-    body: `got ${headers['x-code'] === 'SEKRET-CODE'} ${headers['x-code']}`,
+    body: `got ${headers['x-key'] === 'SEKRET-CODE'} ${headers['x-key']}`,
   }));
 
   async function ask(token: string, method: string, path: string, body?: object) {
@@ -86,9 +86,11 @@ describeWithNamespace('the token of an editor', [], () => {
   });
 
   test('a test sends the kept secret, hides it in the result, and runs no stored script', async () => {
-    expect((await ask(eve, 'PUT', 'apply/test', shop('(hidden)'))).json()).toMatchObject({
+    // Only a wrong answer keeps its body.
+    const failing = shop('(hidden)', { assert: { status: 201 } });
+    expect((await ask(eve, 'PUT', 'apply/test', failing)).json()).toMatchObject({
       Node: 'server-1',
-      Checks: [{ Status: 'passing', Output: expect.stringContaining('got true (hidden)') }],
+      Checks: [{ Status: 'critical', Output: expect.stringContaining('got true (hidden)') }],
     });
     const { Definition } = (await ask(eve, 'GET', 'definitions/db')).json<{ Definition: object }>();
     expect((await ask(eve, 'PUT', 'apply/test', Definition)).json()).toMatchObject({

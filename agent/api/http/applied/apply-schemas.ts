@@ -125,6 +125,10 @@ const change = z.object({
 export const applied = z.object({
   Changes: z.array(change),
   Unchanged: count,
+  Uncompared: z
+    .array(z.object({ Kind: change.shape.Kind, Name: text, Keys: z.array(text) }))
+    .optional()
+    .describe("The hidden values that are written out, which a reviewer's dry run cannot compare."),
   Warnings: z.array(text).describe('Definitions that select no host, or that hosts refuse.'),
   Rerouted: z
     .object({

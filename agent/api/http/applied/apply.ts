@@ -194,7 +194,7 @@ async function apply(
     ...(request.flag('strict') && { isStrict: true }),
     by: request.get('by'),
   };
-  const { changes, unchanged, warnings, rerouted, offset } = await rpc.call('fleet.put', params, {
+  const { changes, unchanged, uncompared, warnings, rerouted, offset } = await rpc.call('fleet.put', params, {
     timeoutMs,
   });
   const Problems = rerouted.problems.map(({ node, service, check, before, after }) => ({
@@ -207,6 +207,9 @@ async function apply(
   return json({
     Changes: changes.map(changeJson),
     Unchanged: unchanged,
+    ...(uncompared && {
+      Uncompared: uncompared.map(({ kind, name, keys }) => ({ Kind: kind, Name: name, Keys: keys })),
+    }),
     Warnings: warnings,
     Rerouted: { Count: rerouted.count, Problems },
     Offset: offset,

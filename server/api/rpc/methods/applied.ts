@@ -116,6 +116,12 @@ export const appliedMethods = defineMethods(appliedRpc, {
       const shown = [...(await changesFor(editor, changes, request)), ...notify.changes, ...page.changes];
       const wallMs = context.clock.wallMs();
       const zoneMove = zoneMoveOf(notify, plan, page.source, timezone, request);
+      const uncompared = [
+        ...plan.given.flatMap(({ kind, definition: { name }, uncomparedKeys: keys = [] }) =>
+          keys.length === 0 ? [] : { kind, name, keys },
+        ),
+        ...(notify.uncompared ?? []),
+      ];
       const answer = {
         changes: withReturns(fsm.state, shown, {
           changed: plan.changed,
@@ -131,12 +137,13 @@ export const appliedMethods = defineMethods(appliedRpc, {
           ...returnWarnings(fsm.state, plan.changed, wallMs),
           ...(prune && editor !== null ? unprunedWarnings(fsm.state, plan) : []),
           ...warnings,
-          ...uncomparedWarnings(plan.given.flatMap((each) => (each.isUncompared ? each.definition : []))),
+          ...uncomparedWarnings(uncompared),
           ...notify.warnings,
           ...unknownOnPage,
           ...(page.names.length === 0 ? stillPublishedWarnings(page.source, plan, page.statusKeys) : []),
         ],
         unchanged: plan.given.length - plan.changed.length + notify.unchanged + page.unchanged,
+        ...(uncompared.length > 0 && { uncompared }),
         rerouted: notify.rerouted,
         timezone,
         ...(zoneMove && { zoneMove }),

@@ -11,7 +11,7 @@ import { useFiles } from '../../../../proto/schema/notify/applied.ts';
 import { unroutedSeverity, unroutedText } from '../../../../proto/schema/notify/audience.ts';
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
-import type { Rerouted } from '../../../../proto/schema/rpc/applied.ts';
+import type { Rerouted, Uncompared } from '../../../../proto/schema/rpc/applied.ts';
 import type { ZoneMove } from '../../../../proto/schema/rpc/zone-move.ts';
 import {
   findRerouted,
@@ -25,7 +25,6 @@ import { withoutGuesses } from '../../../leader/applied/notify-secrets.ts';
 import type { Plan } from '../../../leader/applied/plan.ts';
 import { notifyWithPruned } from '../../../leader/applied/pruned.ts';
 import { appliedBlock } from '../../../leader/applied/receiver-plan.ts';
-import { uncomparedWarnings } from '../../../leader/applied/takeover.ts';
 import { findLosses, noRules, type Rules } from '../../../leader/applied/who-is-told.ts';
 import { findMoved } from '../../../leader/applied/zone-moves.ts';
 import { storesUnwrittenZones } from '../../../state/fsm/applied/zones.ts';
@@ -75,7 +74,7 @@ export async function prepareNotify(
   params: ParamsOf<'fleet.put'>,
   others: Plan,
   request: MethodRequest,
-): Promise<NotifyPlan & { rerouted: Rerouted }> {
+): Promise<NotifyPlan & { rerouted: Rerouted; uncompared?: readonly Uncompared[] | undefined }> {
   const { context, consensus, caller } = request;
   const { isForPage = false } = params;
   const prune = prunesRules(params, request);
@@ -118,7 +117,7 @@ export async function prepareNotify(
   const replaced = current && keepsReceivers ? { ...current, receivers: [] } : current;
   // A reviewer must not make the servers read their files and variables.
   const ofServers = review
-    ? uncomparedWarnings(review.uncompared)
+    ? []
     : serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
   const after = (plan.block === null ? notify.configInFiles() : notify.configOf(plan.block)) ?? noRules;
   // The file alone may be clear, while a receiver that has been limited stays so.
@@ -138,7 +137,12 @@ export async function prepareNotify(
     const rerouted = yield* findRerouted(state, open, others, { before: before.routes, after: after.routes });
     const ofNames = yield* findUnknownRouteNames(state, others, after.routes);
     const unrouted = yield* checkReceivers(after);
-    return { ...plan, rerouted, warnings: [...plan.warnings, ...ofNames, ...unrouted, ...ofServers] };
+    return {
+      ...plan,
+      uncompared: review?.uncompared,
+      rerouted,
+      warnings: [...plan.warnings, ...ofNames, ...unrouted, ...ofServers],
+    };
   }
   return runSliced(clock, steps());
 }

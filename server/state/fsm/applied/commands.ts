@@ -193,6 +193,9 @@ export function storeDefinitions(
   for (const definition of body.put) {
     const { kind, name, source, select, detection, clusterZone, schedule } = definition;
     wakeAgents(change, definition);
+    // A definition that only gets another owner keeps running where it runs.
+    const before = state.applied[kind].get(name);
+    const predatesSecrecy = before?.source === source && before.predatesSecrecy;
     state.applied[kind].set(name, {
       kind,
       name,
@@ -201,6 +204,7 @@ export function storeDefinitions(
       ...(select && { select }),
       ...(detection && { detection }),
       ...(clusterZone && { clusterZone }),
+      ...(predatesSecrecy && { predatesSecrecy }),
       ...origin(definition),
     });
     putNode(change, definition, body.datacenter);

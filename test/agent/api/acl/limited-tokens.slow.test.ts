@@ -358,7 +358,7 @@ test('the policy on-call allows the daily work and nothing else', async () => {
 });
 
 test('only a token that may write the node sees the secrets of a registered Definition', async () => {
-  const Definition = { HTTP: 'http://db/health?k=swordfish', Header: { 'X-Tenant': ['swordfish'] } };
+  const Definition = { HTTP: 'http://db/health?key=swordfish', Header: { 'X-Key': ['swordfish'] } };
   await change('/v1/catalog/register', { Node: 'db', Address: 'db', Check: { Name: 'http', Definition } });
   const [reader, writer] = [await createToken(readAll), await createToken('node "db" { policy = "write" }')];
   for (const path of ['/v1/health/node/db', '/v1/health/state/any']) {
@@ -368,7 +368,7 @@ test('only a token that may write the node sees the secrets of a registered Defi
       headers: { 'X-Consul-Token': root },
     });
     for (const text of [(await get(path, reader.secret)).text, await visitor.text()]) {
-      expect(text).toContain('http://db/health?k=(hidden)');
+      expect(text).toContain('http://db/health?key=(hidden)');
       expect(text).not.toContain('swordfish');
     }
   }

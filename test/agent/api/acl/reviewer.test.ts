@@ -28,7 +28,8 @@ notify: {receivers: [{name: ${receiver}, type: webhook, url: 'http://127.0.0.1:9
 status_page: {title: Status}`;
 
 beforeAll(async () => {
-  harness.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${tokens.root}}}`);
+  harness.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${tokens.root}}}
+applied_checks: {allow: [programs]}`);
   await harness.start();
   await vi.waitFor(async () => expect((await run('root', 'checks')).out).toContain('web-1'), 60_000);
   for (const role of ['reviewer', 'viewer', 'editor'] as const)
@@ -73,6 +74,23 @@ test.each([
     code: 3,
     out: expect.stringContaining('what may be a secret was not compared'),
   });
+});
+
+test('a reviewer sees each change of a public value, and is told which values were not compared', async () => {
+  const text = (limit = 4000, page = 12345, word = '(hidden)', option = '--pin') => `
+fleet_checks: [{id: procs, args: [/bin/check, -c, "${limit}", ${word}], interval: 1h, select: {node: web-1}}]
+targets: [{name: page, checks: [{id: up, http: 'http://localhost:9/de/${page}', method: POST, body: '{"n":${page}}', interval: 1h}]}]
+notify: {receivers: [{name: sms, type: exec, default: false, args: [/bin/echo, ${option}, "${word === 'nginx' ? '8642' : word}", "${limit}"]}]}`;
+  expect(await apply('root', text(4000, 12345, 'nginx'))).toMatchObject({ code: 0 });
+  const review = async (file: string) => (await apply('reviewer', file, '--dry-run', '--exit-code')).out;
+  expect(await review(text())).toContain('No differences');
+  expect(await review(text(4000, 99999))).toMatch(/de\/12345 → .*de\/99999.*12345.* → .*99999/s);
+  expect(await review(text(9000, 12345, 'nginx'))).toMatch(/procs.*4000.* → .*9000.*sms.*4000.* → .*9000/s);
+  expect(await review(text(4000, 12345, 'nginx'))).toBe(`? fleet check procs, not compared: args[3]
+? receiver sms, not compared: args[2]
+Dry run: the hidden values may differ. All others are as stored.
+`);
+  expect(await review(text(4000, 12345, 'guess', '-w'))).not.toContain('8642');
 });
 
 test('a reviewer changes and runs nothing, and each refusal names the right that is needed', async () => {

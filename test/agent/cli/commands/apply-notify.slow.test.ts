@@ -109,7 +109,7 @@ test.each([
 test.each([
   ['type: exec, args: [nosuch]', 'its program nosuch does not exist'],
   ['type: exec, args: [/etc/passwd]', 'its program /etc/passwd cannot be run'],
-  ['type: exec, args: [sh, /SECRET.sh]', 'its script does not exist'],
+  ['type: exec, args: [sh, /nosuch.sh]', 'its script does not exist'],
   ['type: webhook, url: "https://example.com", tls_ca_file: /etc', 'its tls_ca_file is a directory'],
 ])('the dry run warns about the receiver {%s}', async (keys, reason) => {
   expect(await apply(`notify: {receivers: [{name: more, ${keys}}]}`, '--dry-run')).toContain(reason);

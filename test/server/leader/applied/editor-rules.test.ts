@@ -123,6 +123,7 @@ test.each([
   [{ http: `${http}de/impressum` }, { http: `${http}en/(hidden)` }],
   [procs('-w', '2000'), procs('-c', '(hidden)')],
   [procs('word'), procs('word', '(hidden)')],
+  [procs('--pin', '1234'), procs('word', '(hidden)')],
 ])('%j does not fill %j', (stored, given) => {
   expect(() => clusterWith(shop(stored)).apply(null, [shop(given)])).toThrow('needs its secret again');
 });
