@@ -37,7 +37,10 @@ console.log(`\nThe ${slowestCount} slowest test files, from their first to their
 for (const { seconds, path, step } of files.toSorted((a, b) => b.seconds - a.seconds).slice(0, slowestCount))
   console.log(`${seconds.toFixed(0).padStart(6)} s    ${path} (${step})`);
 console.log('\nThe steps, some of which run at the same time:');
-for (const [step, , seconds] of steps) console.log(`${minutes(seconds)}  ${step}`);
+for (const [step, , seconds, userSeconds, systemSeconds] of steps)
+  console.log(
+    `${minutes(seconds)}  ${step.padEnd(16)} ${minutes(+userSeconds + +systemSeconds)} of CPU time`,
+  );
 console.log(`${minutes(totalSeconds)}  the whole run\n`);
 
 /** Printed last and kept short, because often only the end of the output is kept. */

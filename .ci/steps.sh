@@ -7,13 +7,17 @@ export ROLLCALL_REQUIRE_PEERS=1
 rm -rf "$reports"
 mkdir -p "$reports"
 
-# step NAME COMMAND…: runs the command, and keeps its output, its time, its exit status and its test report for `report`.
+# step NAME COMMAND…: runs the command, and keeps its output, its times, its exit status and its test report for `report`.
 step() {
-  local name=$1 started=$SECONDS status
+  local name=$1 status TIMEFORMAT='%0R %0U %0S'
   shift
-  ROLLCALL_TEST_REPORT=$reports/$name.json "$@" 2>&1 | tee "$reports/$name.log" | sed --unbuffered "s/^/[$name] /"
-  status=${PIPESTATUS[0]}
-  echo "$name $status $((SECONDS - started))" >>"$reports/steps.txt"
+  # The subshell keeps the CPU time of steps in the background out of the measurement.
+  (
+    time ROLLCALL_TEST_REPORT=$reports/$name.json "$@" 2>&1 | tee "$reports/$name.log" | sed --unbuffered "s/^/[$name] /"
+    exit "${PIPESTATUS[0]}"
+  ) 2>"$reports/$name.times"
+  status=$?
+  echo "$name $status $(tail -n 1 "$reports/$name.times")" >>"$reports/steps.txt"
   return "$status"
 }
 

@@ -11,7 +11,7 @@ import { expect, onTestFinished, test } from 'vitest';
 function report(statuses: readonly string[], exitStatus = 0) {
   const folder = mkdtempSync(`${tmpdir()}/rollcall-report-`);
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  writeFileSync(`${folder}/steps.txt`, `first 0 90\nsecond ${exitStatus} 30\n`);
+  writeFileSync(`${folder}/steps.txt`, `first 0 90 20 10\nsecond ${exitStatus} 30 5 1\n`);
   for (const [step, results] of Object.entries({ first: ['passed', 'passed'], second: statuses })) {
     const assertionResults = results.map((status) => ({ status, fullName: 'title', failureMessages: [] }));
     const file = {
@@ -28,7 +28,7 @@ function report(statuses: readonly string[], exitStatus = 0) {
 test('it has the slowest files and the minutes of each step, and counts a test that ran twice once', async () => {
   const { exitCode, stdout } = await report(['passed', 'passed']);
   expect(stdout).toMatch(
-    /7 s +a.test.ts \(second\)\n +2 s .*1\.5 min +first.*\ntests: 2 passed, 0 failed, 0 skipped$/s,
+    /7 s +a.test.ts \(second\)\n +2 s .*1\.5 min +first +0\.5 min of CPU.*\ntests: 2 passed, 0 failed, 0 skipped$/s,
   );
   expect(exitCode).toBe(0);
 });
