@@ -14,6 +14,7 @@ import type { Notice } from '../status-page.ts';
 import type { TestResult } from './agents.ts';
 import { rpcOfRoutes } from './forwarded.ts';
 import { call, type Nothing, noParams, stream } from './wire.ts';
+import type { ZoneMove } from './zone-move.ts';
 
 /**
  * Maximum number of definitions of each kind that the servers store. For `targets`, the limit applies to the
@@ -215,6 +216,9 @@ export const appliedRpc = {
     uncompared?: readonly Uncompared[];
     warnings: readonly string[];
     rerouted: Rerouted;
+    /** The time zone of the cluster afterwards. */
+    timezone?: string;
+    zoneMove?: ZoneMove;
     offset: number;
   }>(),
   /**
@@ -237,6 +241,8 @@ export const appliedRpc = {
     logoId?: string;
     logo?: string;
     notices?: readonly Notice[];
+    /** The time zone of the cluster. */
+    timezone?: string;
   }>(),
   /**
    * Removes definitions by name, also pruned ones, and answers like `fleet.put`. An unknown name only causes a

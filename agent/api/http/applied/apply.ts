@@ -194,9 +194,13 @@ async function apply(
     ...(request.flag('strict') && { isStrict: true }),
     by: request.get('by'),
   };
-  const { changes, unchanged, uncompared, warnings, rerouted, offset } = await rpc.call('fleet.put', params, {
-    timeoutMs,
-  });
+  const { changes, unchanged, uncompared, warnings, rerouted, timezone, zoneMove, offset } = await rpc.call(
+    'fleet.put',
+    params,
+    {
+      timeoutMs,
+    },
+  );
   const Problems = rerouted.problems.map(({ node, service, check, before, after }) => ({
     Node: node,
     ServiceName: service,
@@ -212,6 +216,8 @@ async function apply(
     }),
     Warnings: warnings,
     Rerouted: { Count: rerouted.count, Problems },
+    ...(timezone && { Timezone: timezone }),
+    ...(zoneMove && { Moved: { From: zoneMove.from, Count: zoneMove.count, Names: zoneMove.names } }),
     Offset: offset,
   });
 }
