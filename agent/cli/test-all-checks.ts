@@ -6,7 +6,7 @@ import { withFailingItems } from '../local/applied/test-runs.ts';
 import type { CheckInFile } from './checks-of-files.ts';
 import { paintStatus } from './output/colors.ts';
 import { type Io, plainLines, stripControlChars } from './terminal.ts';
-import { repeatLines, type TestRun, testCheck } from './test-check.ts';
+import { jsonOfRun, repeatLines, type TestRun, testCheck } from './test-check.ts';
 
 type Host = Parameters<typeof testCheck>[2];
 
@@ -37,7 +37,7 @@ export async function testAllChecks(checks: readonly CheckInFile[], host: Host, 
       ...(run ? repeatLines(run) : []),
     ];
     const json = { id, status, ...(run ?? { reason: obstacle }) };
-    await io.print(`${isJson ? JSON.stringify(json) : lines.join('\n')}\n`);
+    await io.print(`${isJson ? jsonOfRun(json) : lines.join('\n')}\n`);
   }
   const { passed, failed, skipped } = counts;
   const note = passed + failed === 0 ? ', so nothing was tested' : '';

@@ -86,6 +86,11 @@ export function formatTestRun(run: TestRun, definition: CheckDefinition, display
   return `${lines.join('\n')}\n`;
 }
 
+/** Writes a run as one line of JSON. The names of causes are internal, so programs must not come to rely on them. */
+export function jsonOfRun(run: object): string {
+  return JSON.stringify(run, (key, value) => (key === 'resultCause' ? undefined : value));
+}
+
 /** Says that the run has passed only at its second attempt. */
 export function repeatLines({ repeated, result }: TestRun): string[] {
   if (repeated === undefined || result.status === 'critical') return [];

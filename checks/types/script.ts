@@ -13,7 +13,7 @@ import {
   reportsUnknown,
   restrictionAdvice,
 } from '../script/script-advice.ts';
-import { type CheckResult, type CheckType, cannotCheck, critical } from './check-type.ts';
+import { type CheckResult, type CheckType, cannotCheck, critical, withCause } from './check-type.ts';
 
 export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
   return {
@@ -23,10 +23,14 @@ export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
       // One pipe keeps the order of the lines, so the streams get two only if the status depends on them.
       const request = { ...spec, separatesStreams: spec.warningExitCodes === undefined };
       const run = await sandbox.run(request, { ...context, outputBytesMax });
-      if (!run.ok) return cannotCheck(run.reason);
+      if (!run.ok) return notStarted(run.reason);
       return resultOf(run, truncate(run.result, context.outputBytesMax), context.timeoutMs, spec);
     },
   };
+}
+
+function notStarted(reason: string): CheckResult {
+  return withCause(cannotCheck(reason), { kind: 'not-started' });
 }
 
 function truncate({ output, outputBytes }: SpawnResult, bytesMax: number): string {
@@ -44,7 +48,7 @@ function resultOf(
 ): CheckResult {
   const { exitCode, signal, timedOut, startError, durationMs, outputBytes, leftProcesses = false } = result;
   if (startError !== undefined) {
-    return cannotCheck(advice || `fork/exec ${argv[0]}: ${startErrors[startError] ?? startError}`);
+    return notStarted(advice || `fork/exec ${argv[0]}: ${startErrors[startError] ?? startError}`);
   }
   const details = { exitCode, signal, timedOut, durationMs, outputBytes, leftProcesses };
   if (timedOut) {

@@ -15,7 +15,7 @@ import { type SharedOptions, withFormat } from '../common-options.ts';
 import { isAllPassing } from '../output/format-check-result.ts';
 import { Exit, exitFailed, exitUsage, type Io, stripControlChars } from '../terminal.ts';
 import { testAllChecks } from '../test-all-checks.ts';
-import { formatTestRun, testCheck } from '../test-check.ts';
+import { formatTestRun, jsonOfRun, testCheck } from '../test-check.ts';
 import { command as runCommand } from './check-run.ts';
 
 interface Options extends SharedOptions {
@@ -68,9 +68,7 @@ async function test(target: string, options: Options, io: Io): Promise<void> {
         for await (const run of testCheck(definition, options.repeat, host)) {
           hasPassed = isAllPassing(run.result);
           await io.print(
-            options.format === 'json'
-              ? `${JSON.stringify(run)}\n`
-              : formatTestRun(run, definition, io.display),
+            options.format === 'json' ? `${jsonOfRun(run)}\n` : formatTestRun(run, definition, io.display),
           );
         }
       });

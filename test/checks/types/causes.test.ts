@@ -53,6 +53,7 @@ test.each<[string, string, () => Promise<object>, number?]>([
     'poor-answer',
     async () => ({ dns: 'web.test', dns_server: await at(dnsServer()), dns_expect: ['192.0.2.8'] }),
   ],
+  ['a missing program', 'not-started', async () => ({ args: ['/no/such/program'] })],
   ['a missing file', 'other', async () => ({ file_age: '/no/such/file', critical: '1h' })],
 ])('%s is %s', async (_, kind, keysOf, timeoutMs) => {
   const { resultCause, output } = await run(await keysOf(), timeoutMs);

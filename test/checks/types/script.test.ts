@@ -44,6 +44,7 @@ test("a missing program is critical with Consul's text", async () => {
     cannotCheck: true,
     status: 'critical',
     output: 'fork/exec /no/such/program: no such file or directory',
+    resultCause: { kind: 'not-started' },
   });
 });
 

@@ -17,10 +17,16 @@ const door: OwnCheck = {
 const lamp = { ...door, id: 'lamp' };
 const digest = hashRows(identity, [shop], [door, lamp]);
 
-test('the digest ignores the order of rows and keys, and output', () => {
+test('the digest ignores the order of rows and keys, and the output with its cause', () => {
   const { meta: _meta, ...rest } = shop;
   expect(hashRows(identity, [{ meta: { y: '2', x: '1' }, ...rest }], [lamp, door])).toBe(digest);
-  expect(hashRows(identity, [shop], [{ ...door, output: 'other' }, lamp])).toBe(digest);
+  expect(
+    hashRows(
+      identity,
+      [shop],
+      [{ ...door, output: 'other', resultCause: { kind: 'other' } } as OwnCheck, lamp],
+    ),
+  ).toBe(digest);
 });
 
 test.each([
