@@ -11,7 +11,10 @@ export class ProgramOutput {
   readonly sinks: readonly [Sink, Sink];
   readonly #stdout: OutputBuffer | null;
 
-  constructor({ outputBytesMax, separatesStreams }: SpawnRequest) {
+  constructor({
+    outputBytesMax,
+    separatesStreams,
+  }: Pick<SpawnRequest, 'outputBytesMax' | 'separatesStreams'>) {
     this.all = new OutputBuffer(outputBytesMax);
     this.#stdout = separatesStreams ? new OutputBuffer(outputBytesMax) : null;
     const push = (chunk: Uint8Array): void => {

@@ -3,10 +3,11 @@ import { constants, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { ProgramOutput } from '../../../../checks/host/process/program-output.ts';
 import { ShellPool } from '../../../../checks/host/process/shell-pool.ts';
 import { ShellProcess } from '../../../../checks/host/process/shell-process.ts';
 import { hostSpawner } from '../../../../checks/host/process/spawner.ts';
-import { OutputBuffer, textOf } from '../../../../checks/output-buffer.ts';
+import { textOf } from '../../../../checks/output-buffer.ts';
 import type { SpawnRequest } from '../../../../proto/runtime/host.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import {
@@ -119,7 +120,7 @@ test('a shell that cannot fork reports a start error, and not a signal', async (
   const user = process.getuid?.() === 0 ? { uid: 65_534 } : {};
   const child = spawn('prlimit', ['--nproc=0', '/bin/sh', '-s'], { ...user, detached: true });
   const shell = new ShellProcess(child as typeof child & { pid: number }, undefined);
-  const { exited } = await shell.run('(true)\n', new OutputBuffer(100));
+  const { exited } = await shell.run('(true)\n', new ProgramOutput({ outputBytesMax: 100 }));
   expect(await exited).toEqual({ exitCode: null, signal: null, startError: 'EAGAIN' });
 });
 
