@@ -19,7 +19,7 @@ import {
 } from '../../../proto/schema/definitions/problem.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import type { AppliedRow, EditorMarks } from '../../state/fsm/applied/state.ts';
-import { parsedOrNull, restricted } from '../../state/fsm/parsed-rows.ts';
+import { parsedOrNull, restricted, withExemptionOf } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
 import { hostToAdd } from './local-targets.ts';
@@ -89,7 +89,9 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   if (addedHost) {
     const local = { ...(given as object), [entryOf(given, 'from')[0]]: { select: { node: addedHost } } };
     const result = parseSubmitted(state, kind, local, editor, isForPage, undefined, timezone, isReview);
-    return result.ok ? { ...result, definition: { ...result.definition, addedHost } } : result;
+    // The warning about that host would fail each review of an unchanged file.
+    if (!result.ok || (isReview && result.definition.isUnchanged)) return result;
+    return { ...result, definition: { ...result.definition, addedHost } };
   }
   const before = state.applied[kind].get(definition.name);
   // A secret that an editor writes out always counts as new. Otherwise the answer would confirm a guess.
@@ -119,7 +121,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   return {
     ...parsed,
     definition: {
-      definition: marked,
+      definition: before && isUnchanged ? withExemptionOf(before, marked) : marked,
       source: JSON.stringify(value),
       before,
       isUnchanged,

@@ -25,12 +25,20 @@ export function parsedOrNull<Kind extends DefinitionKind>(
   if (!parsedRows.has(row)) {
     const parsed = parseAppliedDefinition(kind, JSON.parse(row.source), row.clusterZone);
     const isRestricted = kind === 'targets' && row.isRestricted;
-    let definition = parsed.ok ? parsed.definition : null;
-    if (definition && row.predatesSecrecy && 'exemption' in definition)
-      definition = { ...definition, exemption: 'formerHosts' };
+    const definition = parsed.ok ? withExemptionOf(row, parsed.definition) : null;
     parsedRows.set(row, definition && isRestricted ? restricted(definition as Target) : definition);
   }
   return parsedRows.get(row) as AppliedDefinitions[Kind] | null;
+}
+
+/** Marks the definition of a row that remote hosts have run since before the upgrade. */
+export function withExemptionOf<Definition extends object>(
+  row: SourceRow,
+  definition: Definition,
+): Definition {
+  return row.predatesSecrecy && 'exemption' in definition
+    ? { ...definition, exemption: 'formerHosts' }
+    : definition;
 }
 
 /** Marks the checks of an editor. */

@@ -83,7 +83,10 @@ targets: [{name: page, checks: [{id: up, http: 'http://localhost:9/de/${page}', 
 notify: {receivers: [{name: sms, type: exec, default: false, args: [/bin/echo, ${option}, "${word === 'nginx' ? '8642' : word}", "${limit}"]}]}`;
   expect(await apply('root', text(4000, 12345, 'nginx'))).toMatchObject({ code: 0 });
   const review = async (file: string) => (await apply('reviewer', file, '--dry-run', '--exit-code')).out;
-  expect(await review(text())).toContain('No differences');
+  expect(await apply('reviewer', text(), '--dry-run', '--exit-code')).toMatchObject({
+    error: expect.not.stringMatching(/localhost|not compared/),
+    out: expect.stringContaining('No differences'),
+  });
   expect(await review(text(4000, 99999))).toMatch(/de\/12345 → .*de\/99999.*12345.* → .*99999/s);
   expect(await review(text(9000, 12345, 'nginx'))).toMatch(/procs.*4000.* → .*9000.*sms.*4000.* → .*9000/s);
   expect(await review(text(4000, 12345, 'nginx'))).toBe(`? fleet check procs, not compared: args[3]

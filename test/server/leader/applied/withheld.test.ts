@@ -4,11 +4,14 @@ import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { notifySchema } from '../../../../proto/schema/notify/settings.ts';
 import { type JoinTokenDraft, nodePatterns } from '../../../../proto/schema/rpc/enrollment.ts';
 import { workOf } from '../../../../server/leader/applied/agent-work.ts';
+import { planApply } from '../../../../server/leader/applied/plan.ts';
 import { recipientsOf } from '../../../../server/notify/decide/routing/routing.ts';
+import { isWithheld } from '../../../../server/state/fsm/applied/withheld.ts';
 import { metaOf } from '../../../../server/state/fsm/catalog/host-fields.ts';
 import { upgradeState } from '../../../../server/state/upgrade/steps.ts';
 import { applicant, joinTokenOf, tokenFields } from '../../api/enrollment/fixtures.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
+import { sourcesOf } from './sources.ts';
 
 const node = 'till-db';
 const check = { id: 'db', name: 'db', http: 'http://app:hunter22@db.example/', interval: '10s' };
@@ -120,6 +123,20 @@ test.each([
   expect(spec(cluster).type).toBe(ofFormer);
   cluster.define({ fleet_checks: [{ ...definition, interval: '20s' }] });
   expect(spec(cluster).type).toBe(ofNew);
+});
+
+test('after the upgrade, apply takes a check for withheld only if it is changed', () => {
+  const cluster = new Cluster(8);
+  cluster.enroll({});
+  const definition = { ...check, http: 'http://t.example/bot123456:TOKEN/getMe' };
+  cluster.define({ fleet_checks: [definition] });
+  const state = upgradeState(cluster.fsm.state, 9);
+  const isWithheldWith = (interval: string) => {
+    const sources = sourcesOf({ fleet_checks: [{ ...definition, interval }] });
+    const [given] = runAtOnce(planApply(state, sources, false)).given;
+    return given?.kind === 'fleet_checks' ? isWithheld(state, given.definition, node) : undefined;
+  };
+  expect(['10s', '20s'].map(isWithheldWith)).toEqual([false, true]);
 });
 
 test('a host that enrolls after the upgrade gets no token from an older definition', () => {
