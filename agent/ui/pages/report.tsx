@@ -84,7 +84,7 @@ export function Report() {
           options={[...Object.keys(recent), ...months()]}
           titles={recent}
         />
-        <Choice name="timezone" label="Time zone" none="That of the cluster" options={zones} />
+        <Choice name="timezone" label="Time zone" none="Cluster time zone" options={zones} />
         <Choice name="kind" label="Kind" none="Any kind" options={reportKinds} titles={kindTitles} />
       </SearchBar>
       {report === undefined && <p class="quiet">Loading the report …</p>}
