@@ -84,7 +84,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
             ? withCacheBust(spec.url, `${Math.floor(clock.wallMs())}-${++bustedRuns}`)
             : spec.url,
           headers: headersOf(spec),
-          isSecretHeader: (name) => isSecretHeader(spec, name, context),
+          isSecretHeader: (name) => isSecretHeader(spec, name, context.redact),
           trustsRedirects: spec.trustsRedirects,
           body: spec.body,
           timeoutMs,
@@ -128,11 +128,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
 }
 
 /** Counts what a definition hides, and the values of `${file:…}` and `${env:…}`, which only `redact` knows. */
-function isSecretHeader(
-  { headers }: HttpSpec,
-  name: string,
-  { redact = (text) => text }: RunContext,
-): boolean {
+function isSecretHeader({ headers }: HttpSpec, name: string, redact: Redact = (text) => text): boolean {
   const values = headers.flatMap(([each, value]) => (each === name ? value : []));
   const check = { header: { [name]: values } };
   return !isDeepStrictEqual(hideInCheck(check), check) || values.some((value) => redact(value) !== value);
@@ -265,11 +261,11 @@ const withCredentials = new WeakMap<HttpSpec, boolean>();
 /** Only `redact` recognizes the values that have come from `${file:…}` and `${env:…}`. */
 function sendsCredentials(spec: HttpSpec, redact: Redact): boolean {
   return withCredentials.getOrInsertComputed(spec, ({ url, headers, body, tls }) => {
-    const sent = [url.replace(/^\w+:\/\/[^/?#]*/, ''), ...headers.map(([, value]) => value), body];
+    const sent = [url.replace(/^\w+:\/\/[^/?#]*/, ''), body];
     return (
       Boolean(tls?.certFile) ||
       hasSecret({ http: url, body }) ||
-      headers.some(([name, value]) => hasSecret({ header: { [name]: value } })) ||
+      headers.some(([name]) => isSecretHeader(spec, name, redact)) ||
       sent.some((text) => redact(text) !== text)
     );
   });

@@ -1,13 +1,14 @@
 /** Judges an HTTP check whose last request went without some of its credentials, because of a redirect. */
 import type { Redirect } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion } from '../../proto/schema/definitions/http-assertion.ts';
+import { notSentText } from '../../proto/wording/check-output.ts';
 import { compareMissing } from './http-assertion.ts';
 
 /** Returns a sentence for the output, or '' if nothing was withheld. */
 export function withheldText({ withheld }: Pick<Redirect, 'withheld'>): string {
   if (withheld.length === 0) return '';
   const verb = withheld.length === 1 ? 'was' : 'were';
-  return `${withheld.join(' and ')} ${verb} not sent after the redirect: check the new URL`;
+  return `${withheld.join(' and ')} ${verb} ${notSentText}`;
 }
 
 /**

@@ -37,6 +37,8 @@ const tieAdvice =
 /** The failed assertions and the results that say that the answer itself was right. */
 const rightAnswer =
   /^(?:the response took |response after |the certificate .*is valid for |\d+ of the last \d+ runs failed)/;
+/** Follows the names of the credentials that a redirect has left out. */
+export const notSentText = 'not sent after the redirect: check the new URL';
 const logLengthMax = 200;
 /** The output of a check with a pattern that matches nothing, such as the bonds of most hosts. */
 export const nothingFound = /^Watching 0 (\w+)$/;
@@ -119,7 +121,9 @@ function readResponse(text: string): ReadableOutput | null {
   // An error page fails the other assertions too, which tells nothing new.
   if (failures.length === 0 || expected !== undefined || Number(code) >= 500) {
     const cause = Number(code) < 400 ? `${start}${expected ?? ''}` : start;
-    return { cause, details: [request], body, meansDown: true };
+    // The error may be only the answer to a request without credentials.
+    const withheld = failures.filter((failure) => failure.includes(notSentText));
+    return { cause, details: [...withheld, request], body, meansDown: true };
   }
   const [first, ...others] = failures.map(withoutQuotedHtml).map(plainBodyError);
   const meansDown = !failures.every((failure) => rightAnswer.test(failure));

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { withheldText } from '../../../checks/types/withheld-credentials.ts';
 import { outputText } from '../../../proto/wording/check-output.ts';
 
 test.each([
@@ -23,4 +24,15 @@ test('the colour codes of a script are left out', () => {
   expect(outputText('\u001b[1;31mCRITICAL\u001b[0m: disk [31m] is full')).toBe(
     'CRITICAL: disk [31m] is full',
   );
+});
+
+test.each([
+  ['', '500 Internal Server Error'],
+  ['status is 401, expected 200\n', '401 Unauthorized'],
+  ['', '401 Unauthorized'],
+  ['status is 200, expected 204\n', '200 OK'],
+])('withheld credentials are named after %j with the status %s', (failure, status) => {
+  const note = withheldText({ withheld: ['the header X-Api-Key'] });
+  const output = `${failure}${note}\nHTTP GET http://a/: ${status} (redirected to http://b/) Output: `;
+  expect(outputText(output)).toContain(note);
 });
