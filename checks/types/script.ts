@@ -5,7 +5,7 @@ import { formatDuration } from '../../proto/time/duration.ts';
 import { openFileErrors } from '../open-file-limits.ts';
 import { OutputBuffer, textOf } from '../output-buffer.ts';
 import { parsePerfdata, perfdataBytesMax } from '../perfdata.ts';
-import { exitStatus } from '../script/exit-status.ts';
+import { exitStatus, needsStdout } from '../script/exit-status.ts';
 import type { Sandbox, SandboxResult } from '../script/sandbox.ts';
 import {
   hasCheckedNothing,
@@ -21,7 +21,7 @@ export function scriptCheck(sandbox: Sandbox): CheckType<SpecOf<'script'>> {
       // Capture more output than the check keeps, so that metrics in a long output are not cut off.
       const outputBytesMax = Math.max(context.outputBytesMax, perfdataBytesMax);
       // One pipe keeps the order of the lines, so the streams get two only if the status depends on them.
-      const request = { ...spec, separatesStreams: spec.warningExitCodes === undefined };
+      const request = { ...spec, separatesStreams: needsStdout(spec) };
       const run = await sandbox.run(request, { ...context, outputBytesMax });
       if (!run.ok) return notStarted(run.reason);
       return resultOf(run, truncate(run.result, context.outputBytesMax), context.timeoutMs, spec);

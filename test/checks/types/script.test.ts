@@ -39,6 +39,12 @@ test.each([
   for (const [, line] of text.matchAll(/echo "?([\w :]*\w)/g)) expect(result.output).toContain(line);
 });
 
+test('a plugin has one pipe, which keeps the order of its lines', async () => {
+  const text = 'echo a; echo b >&2; echo c; test /dev/stdout -ef /dev/stderr || echo apart';
+  const plugin = script(['/bin/sh', '-c', text, '/usr/lib/nagios/plugins/check_dummy']);
+  expect(await checkType.run(plugin, context())).toMatchObject({ output: 'a\nb\nc\n' });
+});
+
 test("a missing program is critical with Consul's text", async () => {
   expect(await checkType.run(script(['/no/such/program']), context())).toEqual({
     cannotCheck: true,
