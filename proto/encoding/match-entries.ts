@@ -13,7 +13,7 @@ export interface Match {
   readonly isMoved?: boolean;
 }
 
-/** `diff` needs memory in the square of the length, so longer lists are compared by position. */
+/** `diff` needs memory in the square of the length, so a longer changed part is compared by position. */
 const entriesMax = 500;
 
 /** Returns the `id` of an entry, or else its `name`. Definitions may spell these keys as Consul's API does. */
@@ -26,11 +26,10 @@ export function nameOfEntry(entry: unknown): string | undefined {
 
 /** Matches entries by id, name or content. The result has every entry of both lists once. */
 export function matchEntries(before: readonly unknown[], after: readonly unknown[]): Match[] {
-  const length = Math.max(before.length, after.length);
-  // `diff` throws if both lists are empty.
-  if (length === 0 || length > entriesMax) return byPosition([...before.keys()], [...after.keys()]);
   const [oldKeys, newKeys] = [before.map(keyOf), after.map(keyOf)];
-  const stretches = stretchesOf(oldKeys, newKeys);
+  const sides = sidesOf(oldKeys, newKeys);
+  if (sides === null) return byPosition([...before.keys()], [...after.keys()]);
+  const stretches = stretchesOf(sides);
 
   const leftOver = new Set(stretches.flatMap(({ removed }) => removed));
   const movedFrom = new Map<number, number>();
@@ -53,9 +52,13 @@ export function matchEntries(before: readonly unknown[], after: readonly unknown
   ]);
 }
 
-function keyOf(entry: unknown): string {
+function keyOf(entry: unknown, at: number, list: readonly unknown[]): string {
   const name = nameOfEntry(entry);
-  return name === undefined ? contentOf(entry) : `named ${name}`;
+  if (name !== undefined) return `named ${name}`;
+  const [content, previous] = [contentOf(entry), list[at - 1]];
+  // A limit belongs to its option: the 90 of `-w 90` is not that of `-c 90`.
+  const isLimit = typeof previous === 'string' && previous.startsWith('-') && /^"?[@~:]*\d/.test(content);
+  return isLimit ? `${previous} ${content}` : content;
 }
 
 /** The order of keys means nothing. */
@@ -72,10 +75,24 @@ interface Stretch {
   kept?: Match;
 }
 
-function stretchesOf(oldKeys: readonly string[], newKeys: readonly string[]): Stretch[] {
+/** Returns 1 for each removed key, -1 for each added one and 0 for the others, or null to compare by position. */
+function sidesOf(oldKeys: readonly string[], newKeys: readonly string[]): number[] | null {
+  const shorter = Math.min(oldKeys.length, newKeys.length);
+  let [atStart, atEnd] = [0, 0];
+  while (atStart < shorter && oldKeys[atStart] === newKeys[atStart]) atStart++;
+  while (atStart + atEnd < shorter && oldKeys.at(-1 - atEnd) === newKeys.at(-1 - atEnd)) atEnd++;
+  const middleOf = (keys: readonly string[]) => keys.slice(atStart, keys.length - atEnd);
+  const [old, next] = [middleOf(oldKeys), middleOf(newKeys)];
+  const length = Math.max(old.length, next.length);
+  // `diff` throws if both lists are empty.
+  if (length === 0 || length > entriesMax) return null;
+  return [...Array(atStart).fill(0), ...diff(old, next).map(([side]) => side), ...Array(atEnd).fill(0)];
+}
+
+function stretchesOf(sides: readonly number[]): Stretch[] {
   const stretches: Stretch[] = [{ removed: [], added: [] }];
   let [before, after] = [0, 0];
-  for (const [side] of diff(oldKeys, newKeys)) {
+  for (const side of sides) {
     const stretch = stretches.at(-1)!;
     if (side === 1) stretch.removed.push(before++);
     else if (side === -1) stretch.added.push(after++);
@@ -103,13 +120,15 @@ function matchEdited(old: Unmatched, next: Unmatched): Match[] {
   if (!hasObjects && old.positions.length === next.positions.length)
     return byPosition(old.positions, next.positions);
 
-  const [oldSettings, newSettings] = [old.entries.map(settingsOf), next.entries.map(settingsOf)];
+  const [oldSettings, newSettings] = [old, next].map(
+    ({ entries, positions }) => new Map(positions.map((at) => [at, settingsOf(entries[at])])),
+  );
   const candidates = old.positions
     .flatMap((before) =>
       next.positions.map((after) => ({
         before,
         after,
-        inCommon: oldSettings[before]!.intersection(newSettings[after]!).size,
+        inCommon: oldSettings!.get(before)!.intersection(newSettings!.get(after)!).size,
       })),
     )
     .filter(({ inCommon }) => inCommon > 0)

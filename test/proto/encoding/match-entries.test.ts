@@ -26,6 +26,10 @@ test.each<[string, unknown[], unknown[], string[]]>([
   ['the first value is removed', ['a', 'b', 'c'], ['b', 'c'], ['l[0]: - a']],
   ['one value is removed and one is added', ['a', 'b'], ['b', 'c'], ['l[0]: - a', 'l[1]: + c']],
   ['a value is replaced', ['-w', '80', '-c', '90'], ['-w', '70', '-c', '90'], ['l[1]: 80 → 70']],
+  ['a limit gets the former value of another', ['-w', '80', '-c', '90'], ['-w', '90', '-c', '95'], ['l[1]: 80 → 90', 'l[3]: 90 → 95']],
+  ['two limits are swapped', ['-w', 10, '-c', 20], ['-w', 20, '-c', 10], ['l[1]: 10 → 20', 'l[3]: 20 → 10']],
+  ['one of two equal values is replaced', ['x', 'a', 'a'], ['x', 'b', 'a'], ['l[1]: a → b']],
+  ['an option is added', ['x', '/var'], ['x', '-v', '/var'], ['l[1]: + -v']],
   ['a value that occurs twice', ['a', 'a', 'b'], ['a', 'b'], ['l[1]: - a']],
   ['a route is put first', [dba, ops], [nobody, dba, ops], [`l[0]: + ${json(nobody)}`]],
   ['a route is put before an edited one', [ops], [nobody, { ...ops, delay: '2m' }], [`l[0]: + ${json(nobody)}`, 'l[1].delay: 1m → 2m']],
@@ -37,8 +41,9 @@ test.each<[string, unknown[], unknown[], string[]]>([
   expect(linesOf(before, after, 'l')).toEqual(expected);
 });
 
-test('a very long list is compared by position', () => {
+test('a very long list is compared by position only if its changes are far apart', () => {
   const long = Array.from({ length: 600 }, (_, at) => at);
+  expect(linesOf(long, long.toSpliced(7, 1), 'l')).toEqual(['l[7]: - 7']);
   expect(linesOf(long, [...long.with(7, -1), 600], 'l')).toEqual(['l[7]: 7 → -1', 'l[600]: + 600']);
 });
 
