@@ -5,6 +5,7 @@ import type { NodemailerError, SendMailOptions } from 'nodemailer';
 import { parseAddress } from '../../../../proto/parse/address.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { tlsNameOptions } from '../../../../proto/runtime/network/tls-name.ts';
+import { recipientsIn } from '../../../../proto/schema/notify/joined-addresses.ts';
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { connectionReason } from './common/connection-reason.ts';
@@ -69,7 +70,10 @@ async function sendMail(
   { config, ports, signal }: Options,
 ): Promise<DeliveryResult> {
   const { accepted = [] } = notification;
-  const recipients = config.to.map(addressOf).filter((address) => !accepted.includes(address));
+  const recipients = config.to
+    .flatMap(recipientsIn)
+    .map(addressOf)
+    .filter((address) => !accepted.includes(address));
   if (recipients.length === 0) return { kind: 'delivered', detail: 'accepted in an earlier attempt' };
   const { createTransport } = await loadNodemailer();
   const server = parseAddress(config.server, submissionPort);
@@ -132,9 +136,8 @@ function composeMail(
   const first = messageId(config, notification, 1);
   return {
     from: partsOf(config.from),
-    to: config.to.map(partsOf),
+    to: config.to.flatMap(recipientsIn).map(partsOf),
     envelope: { from: addressOf(config.from), to: [...recipients] },
-    // A subject has no links, and mail filters must find `example.com` in it.
     subject: truncated(title, subjectCharsMax),
     ...mailBody(notification),
     // A retry uses the same Message-ID, so that mailboxes can drop the duplicate. After a restore the number

@@ -187,6 +187,20 @@ test('a mail that is too large is sent once more with less text', async () => {
   expect(mails).toHaveLength(1);
 });
 
+test('each address of a stored entry with several gets the mail', async () => {
+  const recipients: string[] = [];
+  const { port } = await mailServer({
+    authOptional: true,
+    onRcptTo({ address }, _session, done) {
+      recipients.push(address);
+      done();
+    },
+  });
+  const to = ['a@example.com; b@example.com, Bob <c@example.com>', '"d@example.com, Dan" <e@example.com>'];
+  await send({ ...mailbox, to, server: `localhost:${port}`, tls: 'optional' });
+  expect(recipients).toEqual(['a@example.com', 'b@example.com', 'c@example.com', 'e@example.com']);
+});
+
 test('one rejected recipient does not hide that the others got the mail', async () => {
   const { port } = await mailServer({
     authOptional: true,
