@@ -110,13 +110,17 @@ export class ItemChecks {
     for (const id of known) if (!found.has(id)) this.#remove(parent.id, id);
 
     const failing = [...found].filter(([, item]) => item.status !== 'passing').map(([id]) => id);
-    const added = failing.filter((id) => !known.has(id));
-    const room = Math.max(0, failingItemsMax - (failing.length - added.length));
+    const newWithRoom = (ids: readonly string[]): string[] => {
+      const added = ids.filter((id) => !known.has(id));
+      return added.slice(0, Math.max(0, failingItemsMax - (ids.length - added.length)));
+    };
+    // Warnings, such as those of old failed Jobs, must not keep a critical item from being reported.
+    const critical = failing.filter((id) => found.get(id)!.status === 'critical');
     // Give failing items a start period only in the first run, when they may still be starting, as after a
     // reboot. An item that fails later is notified at once.
     const startPeriodMs = this.#listed.has(parent.id) ? 0 : parent.startPeriodMs;
     this.#listed.add(parent.id);
-    for (const id of added.slice(0, room)) {
+    for (const id of new Set([...newWithRoom(failing), ...newWithRoom(critical)])) {
       this.#add(parent.id, id);
       runner.put(
         itemDefinition(

@@ -176,6 +176,15 @@ test('the number of item checks and the length of their ids are limited', async 
   expect(Math.max(...ids.map(({ length }) => length))).toBeLessThanOrEqual(checkIdLengthMax);
 });
 
+test('a hundred warnings, such as old failed Jobs, leave room for a critical item', async () => {
+  const { run, rows } = hostWith();
+  const old = Object.fromEntries(Array.from({ length: 150 }, (_, at) => [`job-${at}`, 'warning' as const]));
+  await run(old);
+  await run({ ...old, shop: 'critical' });
+  expect(rows()).toHaveProperty('units:shop', 'critical');
+  expect(Object.keys(rows())).toHaveLength(102);
+});
+
 test('a pattern affects service discovery only on request, and `exclude` needs a pattern', () => {
   expect([units().affectsDiscovery, units({ affects_discovery: true }).affectsDiscovery]).toEqual([
     false,
