@@ -8,7 +8,12 @@ import type { CheckType, CheckTypes } from '../../checks/types/check-type.ts';
 import type { CheckSpec, SpecOf } from '../../proto/schema/definitions.ts';
 import { type Redact, redactor } from '../../proto/secrets/redact.ts';
 import { hidden } from '../../proto/secrets/secrecy.ts';
-import { credentialsIn, hostInPassword, secretsInCheck } from '../../proto/secrets/secrets.ts';
+import {
+  credentialsIn,
+  hostInPassword,
+  secretsInCheck,
+  secretsInTrace,
+} from '../../proto/secrets/secrets.ts';
 import { hideInSetting } from '../../proto/secrets/shown.ts';
 
 /**
@@ -29,7 +34,11 @@ export function redactCheckOutput(checkTypes: CheckTypes, secrets: () => readonl
         secrets() === atStart ? known : redactor([...atStart, ...secrets(), ...credentialsOf(spec)]);
       const redactDuringRun: Redact = (text, cuts) => current()(text, cuts);
       const result = await checkType.run(spec, { ...context, redact: redactDuringRun });
-      const redact = current();
+      const traced = 'args' in spec ? secretsInTrace(result.output) : [];
+      const redact =
+        traced.length === 0
+          ? current()
+          : redactor([...atStart, ...secrets(), ...credentialsOf(spec), ...traced]);
       if (result.items !== undefined) {
         const items = result.items.map((item) => redactResult(item, redact));
         return { ...redactResult(result, redact), items };

@@ -21,12 +21,14 @@ const charsPerOddity = { word: 6, text: 3.5 };
 /** Names that mix letters and digits by convention: `v1beta1`, `1920x1080`, `1h30m`, `2027-01-08T10:00:00Z`. */
 const conventions =
   /\b(?:v\d(?:alpha|beta)\d|\d{1,4}x\d{1,4}|(?:\d{1,3}[dhms]){2,4}|\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d)?Z?)\b/g;
+/** The date and time in a name such as `shop-20270108-0300.sql`. */
+const datedName = /(?<=[a-z][-_.])20\d\d[01]\d[0-3]\d(?:[-_T]?\d{4}(?:\d\d)?)?(?![a-z\d])/g;
 /** Six digits in a row, three groups of four digits, or eight hexadecimal digits that are no word. */
 const longNumber = /\d{6}|\d{4}[- ]\d{4}[- ]\d{4}|(?<![a-z\d])(?=[a-f]{0,64}\d)[a-f\d]{8,}(?![a-z\d])/i;
 const manyCapitals = /[A-Z\d]{18}/;
 
 export function looksGenerated(whole: string): boolean {
-  const text = whole.replaceAll(conventions, '');
+  const text = whole.replaceAll(conventions, '').replaceAll(datedName, '');
   if (longNumber.test(text) || manyCapitals.test(text)) return true;
   const words = (text.match(/[a-z\d]+/gi) ?? []).map((word) => ({
     chars: word.length,

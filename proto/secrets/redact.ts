@@ -99,10 +99,11 @@ function find(text: string, wanted: readonly string[], encodings: number): Range
 }
 
 /**
- * Matches an escape sequence of a URL, JSON or HTML that stands for one character. In a URL, this is a
- * leading UTF-8 byte with its continuation bytes.
+ * Matches an escape sequence of a URL, JSON, HTML or bash that stands for one character. In a URL, this is a
+ * leading UTF-8 byte with its continuation bytes. Without a locale, as under cron, bash prints these in octal.
  */
-const escapes = /%[\da-f]{2}(?:%[89ab][\da-f]){0,3}|\\u[\da-f]{4}|\\["'\\/nrt]|&#?\w{1,32};/gi;
+const escapes =
+  /%[\da-f]{2}(?:%[89ab][\da-f]){0,3}|\\3[0-7]{2}(?:\\2[0-7]{2}){1,3}|\\u[\da-f]{4}|\\["'\\/nrt]|&#?\w{1,32};/gi;
 const namedEscapes: Readonly<Record<string, string>> = { '\\n': '\n', '\\r': '\r', '\\t': '\t' };
 
 /**
@@ -128,6 +129,8 @@ function decode(encoded: string): { text: string; origins: number[] } {
 function characterOf(sequence: string): string {
   if (sequence.startsWith('%')) return Buffer.from(sequence.replaceAll('%', ''), 'hex').toString();
   if (sequence.startsWith('&')) return decodeHTMLStrict(sequence);
+  if (sequence.startsWith('\\3'))
+    return Buffer.from(sequence.match(/\d+/g)!.map((byte) => Number.parseInt(byte, 8))).toString();
   if (/^\\u/i.test(sequence)) return String.fromCharCode(Number.parseInt(sequence.slice(2), 16));
   return namedEscapes[sequence.toLowerCase()] ?? sequence.slice(1);
 }

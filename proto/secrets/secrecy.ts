@@ -29,7 +29,7 @@ export const references = /\$\{(?:env|file):[^}]*\}/g;
 const secretEnding =
   /(?:auth|authorization|community|cookie|credentials?|creds|jwt|kennwort|key|pass|passphrase|passwd|passwor[dt]|passcode|pincode|psk|psw|pswd|pw|pwd|secret|sessid|sessionid|sig|signature|token|(?:^| )(?:bearer|pin|t?otp))$/;
 /** These count anywhere, as in `SECRET_KEY_BASE`, unless the name goes on as `PASSWORD_FILE` does. */
-const secretWord = /(?:^| )(?:passphrase|passwd|password|pin|secret|token) /;
+const secretWord = /(?:^| )(?:api ?key|\w{2,} pass|passphrase|passwd|password|pin|pwd?|secret|token) /;
 const aboutSecret =
   / (?:cmd|command|count|dir|endpoint|expiry|file|header|id|length|name|path|stdin|ttl|type|uri|url)$/;
 const publicHeader = /^(?:accept.*|connection|content-.*|host|user-agent)$/i;
@@ -79,7 +79,8 @@ export function secrecyOf(value: string, place: Place, name = ''): Secrecy {
     // `--no-password` has no value, and `token lookup` may be a command.
     const mayBeOption = place === 'argument' && (option.test(text) || !name.startsWith('-'));
     // `--key` may name a file, and a shell keeps its folder in `PWD`.
-    const mayBeFile = (place === 'argument' || /^(?:OLD)?PWD$/.test(name)) && filePath.test(text);
+    const isKeyOption = place === 'argument' && !/pass|pin|pw/i.test(name) && !looksGenerated(text);
+    const mayBeFile = (isKeyOption || /^(?:OLD)?PWD$/.test(name)) && filePath.test(text);
     return mayBeOption || mayBeFile || flag.test(text) ? 'doubtful' : 'secret';
   }
   if (place === 'header' && isPublicHeader(name)) return 'public';
@@ -96,7 +97,7 @@ export function secrecyOf(value: string, place: Place, name = ''): Secrecy {
 
 function isPlainArgument(text: string, name: string): boolean {
   if (option.test(text) || filePath.test(text)) return true;
-  if (hostOption.test(name) && /^[a-z][a-z\d.-]*(?::\d{1,5})?$/.test(text)) return true;
+  if (hostOption.test(name) && /^[a-z][a-z\d.-]*(?::\d{1,5})?$/i.test(text)) return true;
   return numbers.test(optionWithValue.exec(text)?.[1] ?? '');
 }
 
@@ -111,6 +112,6 @@ function mayHoldPassword(text: string, place: Place): boolean {
 /** Returns each `name=value`, `name: value`, `<name>value` and `--name value` in a text of unknown form. */
 export function pairsIn(text: string): Array<[name: string, value: string]> {
   const pairs =
-    /(?<![\w-])(?=(-[\w-]+(?= )|[\w-]+(?=\\?["']? ?[=:>]))\\?["']? ?[=:>]? ?(?:\\?"([^"\\]*)|'([^']*)|((?:Basic |Bearer )?[^\s"'&;,<]*)))/g;
+    /(?<![\w-])(?=(-[\w-]+(?= )|[\w-]+(?=\\?["']? ?[=:>]))\\?["']? ?[=:>]? ?(?:\\?"([^"\\]*)|'([^']*)|((?:Basic |Bearer |Token )?[^\s"'&;,<]*)))/g;
   return Array.from(text.matchAll(pairs), (found) => [found[1]!, found[2] ?? found[3] ?? found[4]!]);
 }

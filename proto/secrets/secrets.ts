@@ -24,6 +24,20 @@ export function secretsInCheck(check: object): string[] {
   return secrets;
 }
 
+/**
+ * Returns the secrets in the commands that `set -x` has printed. A script may have read them from a file, so
+ * that no definition has them.
+ */
+export function secretsInTrace(output: string): string[] {
+  return (output.match(/^\++ .*/gm) ?? []).flatMap((line) => {
+    const quoted = line.match(/(?:'[^']*'|\\.|[^\s'\\])+/g)!;
+    const words = quoted.map((word) => word.replace(/\$?'([^']*)'|\\(.)/g, '$1$2'));
+    const assignments = words.map((word) => /^(\w+)=(.*)/.exec(word)?.slice(1));
+    const env = Object.fromEntries(assignments.filter((each) => each !== undefined));
+    return secretsInCheck({ args: words.filter((_, at) => !assignments[at]), env });
+  });
+}
+
 /** Returns the secrets among settings: values whose name marks them as secret, and credentials inside URLs. */
 export function credentialsIn(pairs: Iterable<readonly [name: string, value: unknown]>): string[] {
   return [...pairs].flatMap(([name, value]) => {

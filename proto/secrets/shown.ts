@@ -16,6 +16,7 @@ export type OnSecret = (secret: string, place: Place, name: string) => void;
 /** JSON that is nested more deeply is hidden, so that it cannot exhaust the stack. */
 const jsonDepthMax = 32;
 const webUrl = /^https?:\/\/\S+$/i;
+const anyOrigin = 'http://host';
 const form = /^[\w.%[\]-]+=(?!=|$)[^\s&]*(?:&[\w.%[\]-]+=[^\s&]*)*$/;
 
 function decoded(text: string): string {
@@ -146,6 +147,9 @@ function hideInArgument(text: string, previous: string, onSecret?: OnSecret): st
   if (option !== undefined) return `${option}=${hideInValue(value!, 'argument', option, onSecret)}`;
   const [, header, content] = (!isSecretName(name) && /^([A-Z][A-Za-z-]*): (.*)$/s.exec(text)) || [];
   if (header !== undefined) return `${header}: ${hideInValue(content!, 'header', header, onSecret)}`;
+  // `check_http -u` takes a URL without its host.
+  if (!isSecretName(name) && /^\/\S*\?\S+$/.test(text))
+    return hideInUrl(anyOrigin + text, onSecret).slice(anyOrigin.length);
   return hideInValue(text, 'argument', name, onSecret);
 }
 

@@ -55,6 +55,12 @@ test('the job keeps its input, both outputs, arguments, environment and exit cod
   expect(result.reported).toBe(stderr);
 });
 
+test("the report hides the job's secrets, also one that the job has read by itself", async () => {
+  const job = `bash --norc -c 'echo "$DB_PASSWORD" >&2; . ./env; set -x; false --pin "$A" -p"$DB_PASSWORD" shop'`;
+  const { reported } = await finished(`echo A=4711 >env; DB_PASSWORD=Grüße $run -- ${job}`);
+  expect(reported).toBe("(hidden)\n+ false --pin (hidden) $'-p(hidden)' shop\n");
+});
+
 test('only standard error is reported, and a background process can write after the end', async () => {
   const job = `sh -c 'echo 1; echo 2 >&2; { read x <go; echo late >&2; } &'`;
   expect(await finished(`mkfifo go; $run -- ${job} 2>&1; echo ended; echo >go`)).toMatchObject({

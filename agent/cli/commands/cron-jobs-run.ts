@@ -5,7 +5,7 @@ import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { hideOwnSecrets, hideUrlPasswords, redactor } from '../../../proto/secrets/redact.ts';
-import { secretsInCheck } from '../../../proto/secrets/secrets.ts';
+import { secretsInCheck, secretsInTrace } from '../../../proto/secrets/secrets.ts';
 import { durationMs, withConnection } from '../common-options.ts';
 import { JobOutput } from '../cron-jobs/job-output.ts';
 import { endLike, runJob } from '../cron-jobs/job-process.ts';
@@ -98,9 +98,10 @@ async function run(name: string, argv: string[], options: Options, io: Io): Prom
   const errorText = () =>
     end.error ?? (output.writeError && `the output of the job could not be written (${output.writeError})`);
   const note = signalNote(end.status) ?? errorText();
-  // Only this command knows the variables and arguments of the job, which `set -x` prints.
-  const redact = redactor(secretsInCheck({ args: argv, env: io.env }));
-  const log = redact(output.last.toString(), output.isCut ? /^/g : undefined);
+  const printed = output.last.toString();
+  // Only this command knows the variables and arguments of the job.
+  const redact = redactor([...secretsInCheck({ args: argv, env: io.env }), ...secretsInTrace(printed)]);
+  const log = redact(printed, output.isCut ? /^/g : undefined);
   const failure = await reports.end(
     end.status,
     Buffer.from(note ? `${log}\nrollcall: ${note}` : log),

@@ -64,6 +64,13 @@ test('the credentials of a script are hidden, also where its output was truncate
   );
 });
 
+test('a password that a script has read by itself is hidden in its trace', async () => {
+  const run = async () => critical('+ mysql --password=swordfish shop\nswordfish was refused');
+  expect(await outputOf({ run }, { args: ['check'] })).toBe(
+    '+ mysql --password=(hidden) shop\n(hidden) was refused',
+  );
+});
+
 test('the credentials of an HTTP check are hidden, also at the end of a truncated body', async () => {
   const port = await httpServer(({ headers }, response) =>
     response

@@ -49,6 +49,7 @@ test.each([
   ['in JSON in JSON', JSON.stringify(JSON.stringify(secret)).slice(3, -3)],
   ['in HTML', 'Gr&#252;n&#x2F;&quot;a b&#34;&amp;&lt;c&gt;'],
   ['in HTML with named entities', 'Gr&uuml;n&sol;&quot;a b&quot;&amp;&lt;c&gt;'],
+  ['as bash prints it without a locale', String.raw`Gr\303\274n/"a b"&<c>`],
   ['in base64', Buffer.from(secret).toString('base64')],
 ])('a secret is hidden %s, and the text around it is not changed', (_, echo) => {
   expect(redactText(`İ 5%20\\n ${echo} &amp; End`, [secret])).toBe('İ 5%20\\n (hidden) &amp; End');

@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the tests need this syntax in plain strings
 import { expect, test } from 'vitest';
 import { looksGenerated } from '../../../proto/secrets/generated.ts';
-import { secretsInCheck, secretsOf } from '../../../proto/secrets/secrets.ts';
+import { secretsInCheck, secretsInTrace, secretsOf } from '../../../proto/secrets/secrets.ts';
 import { hasSecret, hideInCheck } from '../../../proto/secrets/shown.ts';
 import { SeededRandom } from '../../../test/sim/machine/random.ts';
 
@@ -42,6 +42,7 @@ const examples: object[] = [
 
   header('User-Agent', 'Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36'),
   header('X-Tenant', 'acme'),
+  header('X-Pass-Through', 'yes'),
   header('Origin', 'https://shop.example'),
   header('Cache-Control', 'max-age=0'),
   header('Authorization', 'Bearer ${file:/etc/a}'),
@@ -83,9 +84,13 @@ const examples: object[] = [
   args('-H', 'db1', 'db1.example.com', 'localhost:5432', '10.0.0.0/24', 'fd00::1', '-p', '5432'),
   args('-d', '{"ping":1}', '-H', 'Accept: text/html', 'https://shop/de/impressum', '--password', '${env:PW}'),
   args('-p', '‹admin›', '-C', '‹public›', '‹status›', '‹-pswordfish›', '‹-p1234›', '--mode=‹fast›'),
-  args('‹correct.horse.battery›', '-c', '‹1000000›', '‹/backup/db-20270108.sql›', '‹pin›', '‹1234›'),
+  args('‹correct.horse.battery›', '-c', '‹1000000›', '‹/backup/db-12345678.sql›', '‹pin›', '‹1234›'),
   args('--password', '«1234»', '--pin=«1234»', '--password', '«db1.example.com»', '--token=«80%»'),
   args('--key', '‹/etc/ssl/shop.key›', '--password-file', '/etc/pw'),
+  args('--password', '«/swordfish»', '--api-key', '«/Zx9Qw8Er7Ty6+Ui5»'),
+  args('-H', 'DB1.Example.com', '-u', '/health?component=postgres', '-u', '/health?pin=«1234»'),
+  args('/backup/db-20270108.sql', '‹db_20270108-0300.sql›'),
+  args('-c', '‹curl -H "Authorization: Token «swordfish»" shop›'),
   args('-p', '«Tr0ub4dor-and-3»', '-H', 'X-Api-Key: «word»', 'https://shop/hook/«swordfish»'),
   args('-c', '‹test -f /run/shop.pid›'),
   args('-c', '‹mysql --password=«swordfish» --token "$TOKEN" && curl https://shop/«Zx9Qw8Er7Ty6»›'),
@@ -96,6 +101,10 @@ const examples: object[] = [
   env('PGPASSWORD', '«/swordfish»'),
   env('SECRET_KEY_BASE', '«word»'),
   env('DB_PASSWORD_PROD', '«word»'),
+  env('DB_PASS_PROD', '«word»'),
+  env('API_KEY_PROD', '«word»'),
+  env('API_KEY_FILE', '/etc/key'),
+  env('DUMP', 'shop-20270108.sql'),
   env('LICENCE', '«Zx9Qw8Er7Ty6»'),
   env('DSN', '‹mysql://ann:«swordfish»@db›'),
   env('DSN', '‹host=db password=«swordfish»›'),
@@ -132,6 +141,17 @@ test('a URL that cannot be parsed, and JSON of any depth, are hidden', () => {
 test("a receiver's URL is secret, also if it consists of words", () => {
   expect(secretsOf({ type: 'ntfy', url: 'https://ntfy.sh/acme' })).toContain('ntfy.sh/acme');
   expect(secretsOf({ type: 'alertmanager', urls: ['http://alertmanager:9093/'] })).toEqual([]);
+});
+
+test.each([
+  ['+ DB_PASSWORD=swordfish\n+ mysqldump shop', ['swordfish']],
+  ["++ mysqldump '--password=sword & fish' --host db1", ['sword & fish']],
+  ["+ export PIN='it'\\''s me'", ["it's me"]],
+  ["+ curl -H 'Authorization: Bearer word' https://shop/de/impressum", ['word']],
+  ['+ tar -czf shop-20270108.tgz /srv/shop\n+ echo token expired\n+ exit 1', []],
+  ['password: authentication failed\nusage: dump --password PASSWORD', []],
+])('the trace %j has the secrets %j', (output, secrets) => {
+  expect(new Set(secretsInTrace(output))).toEqual(new Set(secrets));
 });
 
 const small = 'abcdefghijklmnopqrstuvwxyz';
