@@ -57,8 +57,9 @@ export function causeOf(output: string, responseMs?: number | null): string {
 export function shortCause(output: string, isOfUnit: boolean): string {
   const { cause } = readOutput(output);
   const [, states, note] = (isOfUnit && /^Unit \S+: (\w+ \(.*?)(?:; (.*?))?(?:\. |$)/.exec(cause)) || [];
-  // Advice, which follows in parentheses or after `no response`, is left to the text.
-  if (states === undefined) return cause.replace(/ \([^()]{25,}\)$|(?<=^no response): .*/, '');
+  // Advice, which follows in parentheses or after a colon, is left to the text.
+  if (states === undefined)
+    return cause.replace(/ \([^()]{25,}\)$|(?<=^no response): .*|: check the new URL$/, '');
   const [, result, exit] = /, result: ([\w-]+)(?: \((.*)\))?/.exec(states) ?? [];
   const reason = note?.replace(/^it was restarted (\d+ times) after a failure within/, 'crashed $1 in');
   return reason ?? exit ?? result ?? states;

@@ -8,6 +8,7 @@ import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { hiddenValue, plainValueAt } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
 import type { Uncompared } from '../../../proto/schema/rpc/applied.ts';
+import { isSecretName } from '../../../proto/secrets/secrecy.ts';
 import { hideInCheck } from '../../../proto/secrets/shown.ts';
 import { formatPath, type Path } from '../../../proto/wording/key-path.ts';
 import { markChanged } from './target-secrets.ts';
@@ -130,7 +131,9 @@ function isInPlace(path: Path, given: unknown, stored: unknown): boolean {
   const [shown, before] = [given, stored].map((each) => [Object(hideSecrets(each)).args].flat());
   if (shown![at] !== before![at]) return false;
   if (shown![at - 1] === hiddenValue) return isInPlace([key, at - 1], given, stored);
-  return shown![at - 1] === before![at - 1];
+  // A limit, a host or a path says nothing about the argument after it, so it may change.
+  const nameOf = (word: string) => (/^-|^\(hidden/.test(word) || isSecretName(word) ? word : '');
+  return nameOf(`${shown![at - 1]}`) === nameOf(`${before![at - 1]}`);
 }
 
 /** Returns the applied block as `rollcall export` prints it. */

@@ -66,7 +66,7 @@ export function hiddenChange<Change extends { before: string | null; after: stri
 /** Writes `(hidden, changed)` where `after` differs from `before`, but looks the same when both are hidden. */
 export function markChanged(shown: unknown, before: unknown, after: unknown): unknown {
   if (before === undefined || isDeepStrictEqual(before, after)) return shown;
-  if (typeof shown === 'string') return shown.replaceAll(hidden, '(hidden, changed)');
+  if (typeof shown === 'string') return markChangedParts(shown, String(before), String(after));
   const inner = (item: unknown, key: string | number) =>
     markChanged(item, Object(before)[key], Object(after)[key]);
   if (Array.isArray(shown))
@@ -76,6 +76,16 @@ export function markChanged(shown: unknown, before: unknown, after: unknown): un
   return isRecord(shown)
     ? Object.fromEntries(entriesOf(shown).map(([key, item]) => [key, inner(item, key)]))
     : shown;
+}
+
+/** If only the path of a URL or one field of a body has changed, its token has not. */
+function markChangedParts(shown: string, before: string, after: string): string {
+  const [parts, old, next] = [shown, before, after].map((text) => text.split(/([/?&#,])/));
+  const isAligned = before !== after && parts!.length === old!.length && parts!.length === next!.length;
+  const marked = parts!.map((part, at) =>
+    isAligned && old![at] === next![at] ? part : part.replaceAll(hidden, '(hidden, changed)'),
+  );
+  return marked.join('');
 }
 
 /** Hidden texts all look alike, so one that is new or has moved needs the mark too. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { differences } from '../../../agent/cli/output/differences.ts';
-import { hideSecrets } from '../../../server/leader/applied/notify-secrets.ts';
+import { hideSecrets, withoutGuesses } from '../../../server/leader/applied/notify-secrets.ts';
 import { hiddenChange } from '../../../server/leader/applied/target-secrets.ts';
 
 const linesOf = (before: unknown, after: unknown, path = '') =>
@@ -70,4 +70,25 @@ test("a receiver's hidden entry can be removed, replaced or moved", () => {
   expect(shownChange(['a://2', 'a://3'])).toEqual([expect.stringMatching(/: - \(hidden\)$/)]);
   expect(shownChange(['a://1', 'a://2', 'a://4'])).toEqual(['urls[2]: (hidden) → (hidden, changed)']);
   expect(shownChange(['a://2', 'a://3', 'a://1'])).toEqual(['urls[2]: (hidden) → (hidden, changed)']);
+});
+
+test.each([
+  ['/cart?token=first', '/cart?token=(hidden)'],
+  ['/home?token=second', '/home?token=(hidden, changed)'],
+  ['/cart?token=second', '/cart?token=(hidden, changed)'],
+  ['/home?token=first/more', '/home?token=(hidden, changed)'],
+])('a change from /home?token=first to %s is shown as %s', (path, shown) => {
+  const [before, after] = ['/home?token=first', path].map((each) => json({ http: `http://shop${each}` }));
+  const change = hiddenChange({ before: before!, after: after! }, false, true);
+  expect(JSON.parse(change.after).http).toBe(`http://shop${shown}`);
+});
+
+test.each([
+  [['-t', '40', 'guess'], ['args[3]']],
+  [['-t', '-v', 'guess'], []],
+])("a reviewer's arguments %j leave %j uncompared", (args, keys) => {
+  const receiver = (more: string[]) => ({ name: 'sms', type: 'exec' as const, args: ['/bin/sms', ...more] });
+  const stored = { receivers: [receiver(['-t', '30', 'send'])] };
+  const { uncompared } = withoutGuesses({ receivers: [receiver(args)] }, stored);
+  expect(uncompared.flatMap((each) => each.keys)).toEqual(keys);
 });

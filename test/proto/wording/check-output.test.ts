@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { withheldText } from '../../../checks/types/withheld-credentials.ts';
-import { outputText } from '../../../proto/wording/check-output.ts';
+import { outputText, shortCause } from '../../../proto/wording/check-output.ts';
 
 test.each([
   ['From 10.0.0.1 icmp_seq=1 Destination Host Unreachable\n', ': Destination Host Unreachable'],
@@ -35,4 +35,5 @@ test.each([
   const note = withheldText({ withheld: ['the header X-Api-Key'] });
   const output = `${failure}${note}\nHTTP GET http://a/: ${status} (redirected to http://b/) Output: `;
   expect(outputText(output)).toContain(note);
+  expect(shortCause(output, false)).not.toContain('check the new URL');
 });
