@@ -7,7 +7,10 @@ test('a program that could not start without free file descriptors names this ag
   const result = { exitCode: null, signal: null, startError: 'EMFILE', timedOut: false, durationMs: 0 };
   const ran = { ok: true, argv: ['/x'], result: { ...result, output: new Uint8Array(), outputBytes: 0 } };
   const kind = scriptCheck({ run: async () => ran } as unknown as Sandbox);
-  const outcome = await kind.run({} as never, { timeoutMs: 1_000, outputBytesMax: 4_096 } as never);
+  const outcome = await kind.run(
+    { args: ['/x'] } as never,
+    { timeoutMs: 1_000, outputBytesMax: 4_096 } as never,
+  );
   expect(outcome).toMatchObject({ status: 'critical', output: `fork/exec /x: ${openFileErrors.EMFILE}` });
 });
 

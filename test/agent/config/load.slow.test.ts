@@ -378,7 +378,13 @@ test('tokens of receivers and of the heartbeat are secrets of the configuration,
     heartbeat: { url: `https://example.com/${token}` },
   };
   const { config } = await load({ 'a.json': JSON.stringify({ notify }) }, { dev: true });
-  expect(config!.secrets).toEqual(['opensesame', `/${token}`, token]);
+  expect(config!.secrets).toEqual([
+    'opensesame',
+    'example.com/database',
+    `example.com/${token}`,
+    `/${token}`,
+    token,
+  ]);
 });
 
 test('the advertised address follows from bind_addr or the network, and an IPv6 address changes the default of bind_addr', async () => {

@@ -61,7 +61,7 @@ test('a revoked host leaves no silence for the next host with its name', async (
   const { system, asRoot } = await started();
   expect(await asRoot('silence.put', silenceOf('own'))).toBe('');
   await callLeader(system, 'silence.put', silenceOf('operator'));
-  await callLeader(system, 'node.retire', { node: 'a1', evenIfAlive: true });
+  await callLeader(system, 'node.retire', { node: 'a1', evenIfAlive: true, evenIfUnknown: true });
   const { silences } = await callLeader(system, 'silence.list', {});
   expect(silences).toEqual([]);
 });
