@@ -44,9 +44,9 @@ export class FailureOutputs {
     if (view?.result !== row.status || view.output === row.output) return;
     const reasonIn = ({ output, resultCause }: Pick<OwnCheck, 'output' | 'resultCause'>) => {
       // These texts name what has failed, such as a unit's exit code, so people should see a new one soon.
-      if (factsOf(row.type).isOutputReason) return output.replaceAll(/[\d.]+/g, '');
+      const words = factsOf(row.type).isOutputReason ? output.replaceAll(/[\d.]+/g, '') : '';
       const isOwnWarning = row.status === 'warning' && resultCause && hasFindings(row.type);
-      return isOwnWarning ? findingsOf(resultCause).join() : '';
+      return words + (isOwnWarning ? findingsOf(resultCause).join() : '');
     };
     const isNewReason = reasonIn(view) !== reasonIn(row);
     if (!isUrgent && atMs - last.atMs < (isNewReason ? last.pauseMs : outputAgeMsMax)) return;

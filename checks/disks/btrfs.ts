@@ -106,7 +106,7 @@ async function observeDevices(
     state: 'broken',
     severity: 'warning',
     output,
-    finding: `${missing.length} of ${faults.length} missing`,
+    findings: [`${missing.length} of ${faults.length} missing`],
   };
 }
 

@@ -146,9 +146,8 @@ function judgeAspects(run: DiskRun, found: readonly (Storage & Failure)[]) {
       const key = `${storage.kind} ${aspect} ${storage.name}`;
       keys.push(key);
       const result = records.judge(key, observation);
-      const finding = result.resultCause?.findings?.[0];
-      if (finding !== undefined)
-        return { ...result, resultCause: causeWith([`${storage.kind} ${aspect} ${finding}`]) };
+      const findings = result.resultCause?.findings?.map((each) => `${storage.kind} ${aspect} ${each}`);
+      if (findings !== undefined) return { ...result, resultCause: causeWith(findings) };
       // `DiskRun.notes` already says what cannot be seen.
       const isInNotes =
         observation.state === 'unmeasurable' && result.status === 'passing' && storage.kind === 'quota';

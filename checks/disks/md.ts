@@ -139,7 +139,7 @@ function observeArray(id: string, array: ActiveArray, isNew: boolean): Observati
       ? `${subject} is complete, but lists ${joinNames(faulty)} as failed. Run "mdadm ${id} --remove failed", and replace what has failed`
       : `${subject} is degraded: ${faults.join('; ')}; present: ${present.join(', ')}`;
   const finding = findingAbout('array', faulty, present, empty, array.isRebuilding);
-  return { state: 'broken', severity: 'warning', output, finding };
+  return { state: 'broken', severity: 'warning', output, findings: [finding] };
 }
 
 /**

@@ -20,10 +20,15 @@ export function observeSpace(
     (totalInodes ? `, ${inodes.toFixed(1)} % of the inodes used` : '');
   const metrics = [metric(metricName, bytes, '%', thresholds)];
   if (totalInodes !== undefined) metrics.push(metric('inodes', inodes, '%', thresholds));
-  const { status } = compareToThresholds(Math.max(bytes, inodes), thresholds, output, metrics);
+  const statusAt = (percent: number) => compareToThresholds(percent, thresholds, output, metrics).status;
+  const status = statusAt(Math.max(bytes, inodes));
   if (status === 'passing') return { state: 'working', output, metrics };
-  if (status === 'warning') return { state: 'broken', severity: status, output, metrics };
-  return { state: 'broken', output, metrics, isPrediction: Math.max(bytes, inodes) < 100 };
+  // Deleting a few large files frees no inodes, so the two shortages are separate findings.
+  const findings = Object.entries({ bytes, inodes }).flatMap(([name, percent]) =>
+    statusAt(percent) === 'passing' ? [] : name,
+  );
+  if (status === 'warning') return { state: 'broken', severity: status, output, findings, metrics };
+  return { state: 'broken', output, findings, metrics, isPrediction: Math.max(bytes, inodes) < 100 };
 }
 
 /**

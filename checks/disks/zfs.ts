@@ -204,7 +204,7 @@ function observeHealth(pool: string, { state, faults, note }: PoolFacts, isExpec
     state: 'broken',
     severity: hasFailed(state) ? 'critical' : 'warning',
     output: `ZFS pool ${pool} is ${state}: ${devices}`,
-    finding: findingAbout('pool', state, faults),
+    findings: [findingAbout('pool', state, faults)],
   };
 }
 

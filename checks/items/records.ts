@@ -43,7 +43,7 @@ export class ItemRecords {
   /** Returns the result of an item, and updates its record. */
   judge(name: string, observation: Observation): CheckResult {
     const key = this.#prefix + name;
-    const { metrics, details, isPrediction, state, finding = state } = observation;
+    const { metrics, details, isPrediction, state, findings = [state] } = observation;
     // The output of a failure is shortened and saved, so its secrets must be removed first.
     const output = this.#redact?.(observation.output) ?? observation.output;
     const { result, record } = judgeItem({ ...observation, output }, this.get(name));
@@ -51,7 +51,7 @@ export class ItemRecords {
     else if (this.#memory.size < recordsMax || this.#memory.has(key)) this.#memory.set(key, record);
     return {
       ...result,
-      ...(result.status !== 'passing' && { resultCause: causeWith([finding]) }),
+      ...(result.status !== 'passing' && { resultCause: causeWith(findings) }),
       ...(metrics && { metrics }),
       ...(details && { details }),
       ...(isPrediction && { isPrediction }),

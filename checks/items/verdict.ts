@@ -43,8 +43,8 @@ export interface Observation extends Pick<CheckResult, 'output' | 'metrics' | 'd
    * container. A recorded stop excuses a `down` item only while this text stays the same. Default: ''.
    */
   readonly runId?: string;
-  /** Tells this fault from others that the item can have; see `CheckCause.findings`. Default: the state. */
-  readonly finding?: string;
+  /** One name for each thing that is wrong with the item; see `CheckCause.findings`. Default: the state. */
+  readonly findings?: readonly string[];
 }
 
 /** The last conclusive observation of an item. Records are saved as JSON. */
@@ -55,6 +55,7 @@ export type ItemRecord =
       readonly was: 'broken';
       readonly status: 'warning' | 'critical';
       readonly output: string;
+      /** The first finding of the failure. A record that an older agent has saved has none. */
       readonly finding?: string;
     };
 
@@ -79,7 +80,7 @@ export function judgeItem(observation: Observation, record: ItemRecord | undefin
     severity = 'critical',
     isExpected = false,
     runId = '',
-    finding = state,
+    findings: [finding = state] = [],
   } = observation;
   if (state === 'working') return { result: passing(output), record: wasWorking };
   if (state === 'finished') return { result: passing(output), record: undefined };

@@ -68,7 +68,7 @@ export class TrackedUnit {
     if (stall !== null) return { state: 'down', isExpected: true, output: `${output}; it ${stall}` };
     const crashes = this.#crashes?.update(unit, host);
     if (crashes === 'loop')
-      return { state: 'broken', output: `${output}; it keeps restarting`, finding: 'crash loop' };
+      return { state: 'broken', output: `${output}; it keeps restarting`, findings: ['crash loop'] };
     if (crashes === 'not-back')
       return { state: 'broken', output: `${output}; it has not come back after a crash` };
     const changingMs = host.nowMs - (this.#changingSinceMs ?? host.nowMs);
@@ -88,7 +88,7 @@ export class TrackedUnit {
         state: 'broken',
         severity: 'warning',
         output: `${output}; it was ${slowLoop}`,
-        finding: 'slow loop',
+        findings: ['slow loop'],
       };
     return { state: shouldStayActive(unit, host) ? 'working' : 'finished', output };
   }
@@ -153,7 +153,7 @@ function observeRunningJob(
     // A job that has failed and now hangs has not become better.
     severity: record?.was === 'broken' ? record.status : 'warning',
     output: `${output}; it has not finished within ${durationText(limitMs, 'exact')}, and its timer cannot start it again`,
-    finding: 'hung',
+    findings: ['hung'],
   };
 }
 

@@ -29,12 +29,14 @@ test.each([
   ['a script', { args: ['check_fans'] }, 'fan 1 has failed', 'RAID is degraded', 15 * 60],
   ['a new number', { http: 'http://shop/' }, 'the response took 900 ms', 'the response took 950 ms', 15 * 60],
   ['a new finding', { http: 'http://shop/' }, 'the response took 900 ms', 'the certificate expires', 30],
+  ['a new number of a disk', { disk: '/' }, '85 % of the inodes', '86 % of the inodes', 15 * 60],
+  ['a new finding in the same words', { disk: '/' }, '7 % of the inodes', '86 % of the inodes', 30],
 ])('the servers get the new output of a warning from %s', async (_, keys, first, second, seconds) => {
   const { local, kinds, clock, records } = localHost();
   const sent = () => records.flatMap((record) => (record.kind === 'check.output' ? record.output : []));
   const resultOf = (output: string) => ({
     output,
-    resultCause: { kind: 'other', findings: [output.replace(/\d+/, '')] },
+    resultCause: { kind: 'other', findings: [output.replaceAll(/\d/g, '0')] },
   });
   Object.assign(kinds, { status: 'warning' }, resultOf(first));
   local.start({ ...noFiles, checks: [define({ ...keys, interval: '10s' })] });

@@ -134,3 +134,11 @@ test('a missing mount does not report the space of the file system that holds it
     metrics: [],
   });
 });
+
+test.each([
+  ['60%', ['inodes']],
+  ['40%', ['bytes', 'inodes']],
+])('space and inodes are separate findings, with a warning at %s', async (warning, findings) => {
+  const { items } = await run([tableOf(['/mail ext4 8:1'])], { warning });
+  expect(items![0]!.resultCause?.findings).toEqual(findings.map((each) => `file system space ${each}`));
+});
