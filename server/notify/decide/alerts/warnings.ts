@@ -34,8 +34,9 @@ const endsAfterMsMax = 15 * 60_000;
 const furtherFindingPauseMs = 3_600_000;
 /** By how much the pass at the end of a start period may be late. */
 const lateMs = 1_000;
-/** Beyond this number, the oldest periods are forgotten. */
+/** Beyond these numbers, the oldest periods and findings are forgotten. A finding has a name and a hash. */
 const periodsMax = 200;
+const toldFindingsMax = 2 * findingsMax;
 
 type Warning = ProblemRecord['warning'];
 
@@ -47,22 +48,30 @@ function lastingWaitMs(route: RouteConfig | undefined): number {
 
 /** Begins a finding that its result has named, as opposed to the hash of one that was read from an output. */
 const namedMark = '#';
+const isNamed = (finding: string): boolean => finding.startsWith(namedMark);
 
-function findingsOfProblem(pass: Pass, problem: Problem): string[] {
+/**
+ * Returns the findings that the result names, followed by the hashes of those in its output. The hashes are
+ * needed because another result of the same warning may come from an older agent, which names no findings.
+ */
+function findingsOfProblem(pass: Pass, { node, check, output, resultCause }: Problem): string[] {
   const { catalog } = pass.input.state;
-  const { node, check, output, resultCause } = problem;
   const host = catalog.node(node);
   // Another program writes the output of a node that was registered over HTTP.
   if (isReservedCheckId(check) || (host?.external && host.appliedAs === undefined)) return [];
   const type = catalog.check(node, check)?.type ?? '';
   if (!hasFindings(type)) return [];
-  // A warning that began without a cause keeps using its output. Otherwise the upgrade would look like a finding.
-  const known = [pass.before.progress.get(problem.id), ...pass.alertsOf(problem).map(({ told }) => told)];
-  const areNamed = known.every((each) => each?.warning?.findings[0]?.startsWith(namedMark) ?? true);
-  if (isCheckCause(resultCause) && areNamed) return findingsOf(resultCause).map((name) => namedMark + name);
-  return findingsIn(type, output)
+  const names = isCheckCause(resultCause) ? findingsOf(resultCause) : [];
+  const hashes = findingsIn(type, output)
     .slice(0, findingsMax)
     .map((finding) => hash('sha256', finding).slice(0, 8));
+  return [...names.map((name) => namedMark + name), ...hashes];
+}
+
+/** Whether `known` lacks one of the `findings`. Only the names count if both have names, and else the hashes. */
+function hasOthers(findings: readonly string[], known: readonly string[]): boolean {
+  const byName = findings.some(isNamed) && known.some(isNamed);
+  return findings.some((each) => isNamed(each) === byName && !known.includes(each));
 }
 
 /** Returns `ProblemRecord.warning` for a problem that nothing suppresses. */
@@ -71,9 +80,10 @@ export function warningOf(pass: Pass, problem: Problem, isAcknowledged: boolean)
   if (!isPresent) return undefined;
   const before = pass.before.progress.get(problem.id)?.warning;
   const findings = findingsOfProblem(pass, problem);
+  const isSame = before && !hasOthers(findings, before.findings) && !hasOthers(before.findings, findings);
   return {
     findings,
-    sinceClusterMs: before?.findings.join() === findings.join() ? before.sinceClusterMs : pass.now.clusterMs,
+    sinceClusterMs: isSame ? before.sinceClusterMs : pass.now.clusterMs,
     ...(isAcknowledged && { acknowledgedFindings: before?.acknowledgedFindings ?? findings }),
   };
 }
@@ -84,7 +94,7 @@ export function warningOf(pass: Pass, problem: Problem, isAcknowledged: boolean)
  */
 export function hasFurtherFinding(warning: Warning, told: ToldAlert | undefined): boolean {
   const known = told === undefined ? warning?.acknowledgedFindings : told.warning?.findings;
-  return known !== undefined && (warning?.findings ?? []).some((each) => !known.includes(each));
+  return known !== undefined && hasOthers(warning?.findings ?? [], known);
 }
 
 function toldAlertOf(pass: Pass, problem: Problem, receiver: string): ToldAlert | undefined {
@@ -186,7 +196,7 @@ export function toldWarning(
   const findings = new Set([...(known?.warning?.findings ?? []), ...findingsOfProblem(pass, problem)]);
   return {
     endsAfterMs: Math.min(endsAfterMsMax, lastingWaitMs(pass.recipient(problem, receiver, 'warning')?.route)),
-    findings: [...findings].slice(-findingsMax),
+    findings: [...findings].slice(-toldFindingsMax),
     addedClusterMs: isFurther ? pass.now.clusterMs : (known?.warning?.addedClusterMs ?? null),
   };
 }

@@ -46,7 +46,7 @@ export const alertFields = {
 };
 
 /**
- * The names of the findings of a warning, or short hashes of those in its output. See
+ * The names of the findings of a warning, and short hashes of those in its output. See
  * `server/notify/decide/alerts/warnings.ts`.
  */
 export const findings = z.array(text).max(100).readonly();

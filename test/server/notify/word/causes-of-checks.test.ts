@@ -64,6 +64,8 @@ test.each<[string, string, Warning, Warning, number]>([
     ['87 % used. Errors', ['space', 'devices']],
     2,
   ],
+  ['the result of an older agent', 'tls', ['valid for 9 days', ['certificate']], ['valid for 8 days'], 1],
+  ['a further finding of an older agent', 'disk', ['86 % used', ['space']], ['87 % used. Errors'], 2],
   ['an alias', 'alias', ['slow', ['slow']], ['expires', ['certificate']], 1],
 ])('a warning with %s is notified the right number of times', (_, type, first, second, count) => {
   const run = new Scenario();
