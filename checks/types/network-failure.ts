@@ -1,6 +1,6 @@
 import { NetworkError } from '../../proto/runtime/check-host.ts';
 import type { CheckCause } from '../../proto/schema/check-cause.ts';
-import { isCertificateError } from '../host/network/network-error.ts';
+import { isCertificateError, TlsFileError } from '../host/network/network-error.ts';
 import { type CheckResult, cannotCheck, critical } from './check-type.ts';
 
 /** Turns a NetworkError into a critical result. Any other error is a bug and is rethrown. */
@@ -16,7 +16,17 @@ export function networkFailure(error: unknown, toOutput = (message: string) => m
   };
 }
 
-/** See `CheckCause.isOpaque`. */
+/** Returns the result of a check whose output is the error alone. An error of TLS or of a file has no address. */
+export function dialFailure(error: unknown): CheckResult {
+  if (!(error instanceof NetworkError)) throw error;
+  const lacksAddress =
+    error instanceof TlsFileError ||
+    isCertificateError(error.code) ||
+    /^(?:ERR_SSL_.*|EPROTO|EOF|EMFILE|ENFILE)$/.test(error.code);
+  return lacksAddress ? opaque(networkFailure(error)) : networkFailure(error);
+}
+
+/** Marks the cause of a result whose output does not begin with the address. See `CheckCause.isOpaque`. */
 export function opaque(result: CheckResult): CheckResult {
   return { ...result, resultCause: { kind: 'other', ...result.resultCause, isOpaque: true } };
 }
@@ -44,8 +54,12 @@ const answerCodes: ReadonlySet<string> = new Set([
 ]);
 
 /** Whether an error is about the certificate of the server, or may be about that of the client. */
-export function isAboutCertificate(code: string): boolean {
-  return isCertificateError(code) || /ALERT_(?:.*CERTIFICATE|HANDSHAKE_FAILURE)/.test(code);
+export function isAboutCertificate(error: NetworkError): boolean {
+  return (
+    error instanceof TlsFileError ||
+    isCertificateError(error.code) ||
+    /ALERT_(?:.*CERTIFICATE|HANDSHAKE_FAILURE)/.test(error.code)
+  );
 }
 
 const setCaFile = 'set tls_ca_file to the certificate of its CA';

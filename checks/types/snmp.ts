@@ -9,7 +9,7 @@ import { type Reading, read } from '../snmp/read.ts';
 import { openSession } from '../snmp/session.ts';
 import type { ResultStatus } from '../status-machine.ts';
 import { type CheckResult, type CheckType, critical, passing, withCause } from './check-type.ts';
-import { networkFailure, opaque } from './network-failure.ts';
+import { networkFailure } from './network-failure.ts';
 import { metric, predicting } from './thresholds.ts';
 
 type Spec = SpecOf<'snmp'>;
@@ -49,7 +49,8 @@ export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckTyp
       } catch (error) {
         const isSilent = wasAsked && error instanceof NetworkError && error.code === 'ETIMEDOUT';
         result = networkFailure(error, (message) => (isSilent ? noResponse(spec) : message));
-        if (!isSilent) result = opaque(result);
+        // A device with a wrong password or without an SNMP agent may do its work all the same.
+        if (!isSilent) result = withCause(result, { kind: 'poor-answer' });
       }
       const output = truncateOutput(`SNMP ${formatAddress(target)}: ${result.output}`, outputBytesMax);
       return { ...result, output };

@@ -4,9 +4,8 @@ import { formatAddress } from '../../proto/parse/address.ts';
 import { type Dialer, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
-import { isCertificateError } from '../host/network/network-error.ts';
 import { type CheckType, passing } from './check-type.ts';
-import { networkFailure, opaque } from './network-failure.ts';
+import { dialFailure, networkFailure } from './network-failure.ts';
 
 const mysqlPort = 3306;
 /** MySQL looks up the name of a new client before it sends its greeting. */
@@ -17,10 +16,6 @@ const mysqlWaitMs = 5_000;
  */
 const otherWaitMs = 200;
 const runsBetweenWaits = 10;
-
-function isHandshakeError(code: string): boolean {
-  return isCertificateError(code) || code.startsWith('ERR_SSL_') || code === 'EPROTO' || code === 'EOF';
-}
 
 export function tcpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckType<SpecOf<'tcp'>> {
   const histories = new WeakMap<SpecOf<'tcp'>, { connections: number; isMysql: boolean }>();
@@ -43,9 +38,7 @@ export function tcpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckType
           latencyMs === undefined ? {} : { details: { latencyMs } },
         );
       } catch (error) {
-        if (!(error instanceof NetworkError)) throw error;
-        if (isHandshakeError(error.code)) return opaque(networkFailure(error));
-        if (error.code !== 'GREETING') return networkFailure(error);
+        if (!(error instanceof NetworkError) || error.code !== 'GREETING') return dialFailure(error);
         history.isMysql = true;
         return networkFailure(error, (message) => `TCP connect ${formatAddress(target)}: ${message}`);
       }

@@ -41,7 +41,7 @@ export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckTyp
         return days <= warningDays ? warning(output, { resultCause, metrics }) : passing(output, { metrics });
       } catch (error) {
         const result = networkFailure(error, (message) => `${title}: ${message}`);
-        return error instanceof NetworkError && isAboutCertificate(error.code)
+        return error instanceof NetworkError && isAboutCertificate(error)
           ? { ...result, resultCause }
           : result;
       }

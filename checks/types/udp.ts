@@ -8,7 +8,7 @@ import { formatAddress } from '../../proto/parse/address.ts';
 import type { Dialer } from '../../proto/runtime/check-host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckType, passing } from './check-type.ts';
-import { networkFailure } from './network-failure.ts';
+import { dialFailure } from './network-failure.ts';
 
 export function udpCheck(dialer: Dialer): CheckType<SpecOf<'udp'>> {
   return {
@@ -18,7 +18,7 @@ export function udpCheck(dialer: Dialer): CheckType<SpecOf<'udp'>> {
         const text = responded ? 'Success' : 'no response, but the port is not closed';
         return passing(`UDP connect ${formatAddress(target)}: ${text}`);
       } catch (error) {
-        return networkFailure(error);
+        return dialFailure(error);
       }
     },
   };

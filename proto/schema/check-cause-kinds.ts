@@ -20,7 +20,10 @@ export const checkCauseKinds = {
   'connection-failed': unanswered,
   /** The answer is an error, or lacks the expected content. */
   'wrong-answer': { isNetwork: true, meansDown: true },
-  /** The other side works, but is slow, fails now and then, or reports a value that is not wanted. */
+  /**
+   * The other side works, but is slow, fails now and then, or reports a value that is not wanted. Every failure
+   * of an `snmp` check except silence has this kind too.
+   */
   'poor-answer': { isNetwork: true },
   /** A `tls` check has found a certificate that is not trusted or expires soon. */
   certificate: { isNetwork: true },
@@ -43,7 +46,7 @@ export function isCheckCause<Cause extends { readonly kind: string }>(
   return cause !== undefined && Object.hasOwn(checkCauseKinds, cause.kind);
 }
 
-/** Returns no facts for a cause that the servers have given, or one that is opaque. */
+/** Returns no facts for a cause that the servers have given, or for one with `isOpaque`. */
 export function factsOfCause(
   cause: { readonly kind: string; readonly isOpaque?: boolean | undefined } | undefined,
 ): CauseFacts {

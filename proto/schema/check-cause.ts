@@ -5,8 +5,8 @@ import { type CheckCauseKind, checkCauseKinds, findingsMax } from './check-cause
 export const checkCause = z.object({
   kind: z.enum(Object.keys(checkCauseKinds) as CheckCauseKind[]),
   /**
-   * Set if the output is a library's error, as from gRPC, which does not begin with the address. A title then
-   * treats the result like that of a script.
+   * Set if the output is an error that does not begin with the address, as from gRPC or TLS. A title then
+   * ignores the kind, and words the result like that of a script.
    */
   isOpaque: z.boolean().optional(),
   /**

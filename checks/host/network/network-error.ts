@@ -9,6 +9,9 @@ import { withoutNodeAdvice } from '../../../proto/wording/certificate-error.ts';
 import { openFileErrors } from '../../open-file-limits.ts';
 import { LookupError } from '../dns/name-servers.ts';
 
+/** This host cannot load the CA file, the certificate or the key of a check. */
+export class TlsFileError extends NetworkError {}
+
 const connectTexts: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   EHOSTUNREACH: 'no route to host',

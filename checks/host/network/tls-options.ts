@@ -1,9 +1,9 @@
 /** Converts TLS settings of a check definition to Node's options. */
 import type { ConnectionOptions } from 'node:tls';
-import { NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
 import { findOpenFileError } from '../../open-file-limits.ts';
+import { TlsFileError } from './network-error.ts';
 import { type KeyKind, verifyOptions } from './tls-context.ts';
 import { secureContext } from './trusted-cas.ts';
 
@@ -28,5 +28,5 @@ export async function tlsOptions(
  * server.
  */
 export function rethrowAsLocal(error: NodeJS.ErrnoException): never {
-  throw new NetworkError(error.code ?? 'TLS_FILES', findOpenFileError(error) ?? error.message, true);
+  throw new TlsFileError(error.code ?? 'TLS_FILES', findOpenFileError(error) ?? error.message, true);
 }

@@ -41,6 +41,17 @@ test.each<[string, string, () => Promise<object>, number?]>([
     'connection-failed',
     async () => ({ tcp: await untrusted(), tcp_use_tls: true }),
   ],
+  [
+    'a port with a missing CA file',
+    'connection-failed',
+    async () => ({ tcp: await untrusted(), tcp_use_tls: true, tls_ca_file: '/no/such/file' }),
+  ],
+  ['an empty CA file', 'certificate', async () => ({ tls: await untrusted(), tls_ca_file: '/dev/null' })],
+  [
+    'a closed port for SNMP',
+    'poor-answer',
+    async () => ({ snmp: await at(closedPort()), snmp_community: 'public', snmp_oid: '1.3.6.1.2.1.1.3.0' }),
+  ],
   ['a closed port for gRPC', 'connection-failed', async () => ({ grpc: await at(closedPort()) })],
   ['a closed port for HTTP/2', 'connection-failed', async () => ({ h2ping: await at(closedPort()) })],
   [
