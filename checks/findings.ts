@@ -1,4 +1,4 @@
-/** Names what a check has found, so that the servers can tell a further fault from a changed number. */
+/** Names what a check has found, so that the servers can distinguish a further fault from a changed number. */
 import { hash } from 'node:crypto';
 import type { CheckCause } from '../proto/schema/check-cause.ts';
 import { findingsMax } from '../proto/schema/check-cause-kinds.ts';

@@ -1,6 +1,6 @@
 /**
  * Lets `await using` close a resource. An error in closing is ignored, because a `SuppressedError` would hide
- * the error of the block, with its code. So sync what you write to a file.
+ * the error of the block, with its code. So call `sync` on a file that you have written, to learn of a failed write.
  */
 export function closing<Resource extends { close(): Promise<unknown> }>(
   resource: Resource,

@@ -1,4 +1,4 @@
-/** Words the `Output` of events. An event has no `ResultCause` and never changes, so its text has to tell. */
+/** Words the `Output` of events for people. An event has no `ResultCause`, so the cause is read from its text. */
 import { isAboutProblem } from '../schema/constants.ts';
 import type { HealthEvent } from '../schema/event.ts';
 import type { ResultCause } from '../schema/result-cause.ts';

@@ -2,7 +2,7 @@ import type { CheckRow } from '../../../proto/schema/catalog.ts';
 
 type CauseFields = Pick<CheckRow, 'votes' | 'resultCause'>;
 
-/** Returns the fields in which a row stores what its output says in words. */
+/** Returns those of `votes` and `resultCause` that are set. Decisions use these fields instead of the output. */
 export function causeFields({ votes, resultCause }: CauseFields): CauseFields {
   return { ...(votes && { votes }), ...(resultCause && { resultCause }) };
 }

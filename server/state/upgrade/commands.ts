@@ -1,6 +1,6 @@
 /**
- * Reads the Raft commands of level 7 and below, which old logs hold. Each of those has a version that is always 1,
- * and some have a twin for each later field.
+ * Converts Raft commands from and to the form of earlier levels. Each command of level 7 and below, which old logs
+ * hold, has a version that is always 1, and some have a twin for each later field.
  */
 import { withoutCauses } from './level-9-causes.ts';
 
@@ -36,10 +36,10 @@ export function todaysBody(stored: StoredBody): StoredBody {
 }
 
 /**
- * Returns a command as a cluster of this level stores it. Below level 8, that adds the version to the few
- * commands that a server writes before it has migrated old data, such as `indexes.skip`.
- * If the server then meets an old one and stops, its operator installs the old release again,
- * which must still be able to read the log.
+ * Returns a command as a cluster of this level stores it. At level 8, results lose their cause. Below that, the
+ * version is added to the few commands that a server writes before it has migrated old data, such as
+ * `indexes.skip`. If that server then finds a server of the old release in its cluster and stops, its operator
+ * installs the old release again, which must still be able to read the log.
  */
 export function bodyAtLevel(level: number, body: StoredBody): StoredBody {
   if (level >= 9 || isList(body)) return body;

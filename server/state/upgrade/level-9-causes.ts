@@ -1,13 +1,14 @@
 /**
- * From level 9 on, the results of agents have a cause. The leader of an older cluster leaves it out of its
- * commands, because a server of release 2.0 would count it toward the size limit of the node. So the state machine
- * needs no former rule beyond `causeFields`.
+ * From level 9 on, a result is stored with its cause. Before that, the state machine stores only the output, from
+ * which `result-causes.ts` reads the cause. The leader then also leaves the cause out of some commands, because a
+ * server of release 2.0 would count it toward the size limit of the node.
  */
-import type { StepPart } from './step.ts';
+import { causeFields } from '../fsm/cause-fields.ts';
+import { type StepPart, was } from './step.ts';
 
-export const causes: StepPart = { formerRules: [] };
+export const causes: StepPart = { formerRules: [was(causeFields, () => ({}))] };
 
-/** The field in which each command has the records or the checks of an agent. */
+/** The commands that have a size limit, each with the field that holds the records or the checks of an agent. */
 const resultLists = new Map([
   ['journal', 'records'],
   ['sync', 'checks'],

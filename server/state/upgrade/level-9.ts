@@ -5,7 +5,6 @@
 
 import { listAllSites, listedSiteOf, scopeOfEvent, tellNewSites } from '../fsm/catalog/listed-nodes.ts';
 import { isListed, keepMaintenance } from '../fsm/catalog/listed-rows.ts';
-import { causeFields } from '../fsm/cause-fields.ts';
 import { logOnly } from '../fsm/change.ts';
 import { siteOrMetaOf } from '../fsm/site-members.ts';
 import { causes } from './level-9-causes.ts';
@@ -30,8 +29,6 @@ export const level9: Step = {
     was(listedSiteOf, siteOrMetaOf),
     was(listAllSites, () => {}),
     was(tellNewSites, () => {}),
-    // A result had only its output. See `result-causes.ts`.
-    was(causeFields, () => ({})),
     ...parts.flatMap((part) => part.formerRules),
   ],
   migrate(state) {
