@@ -1,6 +1,7 @@
 /** The alias check, which takes on the worst status among the checks of another service or node. */
 import { messageOf } from '../../proto/errors.ts';
-import { isCheckCause } from '../../proto/schema/check-cause-kinds.ts';
+import type { CheckCause } from '../../proto/schema/check-cause.ts';
+import { factsOfCause, isCheckCause } from '../../proto/schema/check-cause-kinds.ts';
 import { discoveryStatus } from '../../proto/schema/consul-status.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { ResultCause } from '../../proto/schema/result-cause.ts';
@@ -12,6 +13,7 @@ import { type CheckResult, type CheckType, critical, passing } from './check-typ
 export interface FollowedCheck {
   readonly id: string;
   readonly name: string;
+  readonly type?: string;
   readonly status: string;
   readonly output: string;
   readonly resultCause?: ResultCause | undefined;
@@ -55,8 +57,16 @@ export function aliasResult(checks: readonly FollowedCheck[]): CheckResult {
     checks.find((check) => discoveryStatus(check, 'critical') === 'warning');
   if (worst === undefined) return passing('All checks passing.');
   const output = `Aliased check "${worst.name}" failing: ${worst.output}`;
-  const { resultCause } = worst;
-  return { status: toResultStatus(worst.status), output, ...(isCheckCause(resultCause) && { resultCause }) };
+  const resultCause = causeOfAlias(worst);
+  return { status: toResultStatus(worst.status), output, ...(resultCause && { resultCause }) };
+}
+
+/** The title of an alias words an HTTP response like its own. Of any other failure, it says only whether it is down. */
+function causeOfAlias({ type, resultCause }: FollowedCheck): CheckCause | undefined {
+  if (!isCheckCause(resultCause)) return undefined;
+  const isAnswer = resultCause.kind === 'wrong-answer' || resultCause.kind === 'poor-answer';
+  if (type === 'alias' || (type === 'http' && isAnswer)) return resultCause;
+  return { kind: factsOfCause(resultCause).meansDown ? 'aliased-down' : 'other' };
 }
 
 /** Maps pending and stale to critical, which is how the Consul API shows them. */

@@ -121,7 +121,7 @@ export function checkTypes(ports: CheckHost): CheckTypes {
       const adapt = factsOf(name).examines === 'host' ? ports.adaptHostCheck : undefined;
       const created = adapt ? adapt(create, ports) : create(ports);
       const usable = ports.lacksLinux ? created.then(withoutLinux) : created;
-      // An alias has the cause of the check that it follows, or none.
+      // An alias has no cause if the check that it follows has none.
       const loading = name === 'alias' ? usable : usable.then(withCauses);
       cache.set(name, loading);
       // Do not cache a failed load, so that the next run tries again.

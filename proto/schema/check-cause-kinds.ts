@@ -27,7 +27,10 @@ export const checkCauseKinds = {
   'poor-answer': { isNetwork: true },
   /** A `tls` check has found a certificate that is not trusted or expires soon. */
   certificate: { isNetwork: true },
+  /** No program listens at the port of a `listening` check. */
   'not-listening': { meansDown: true },
+  /** The check that an alias follows has a cause with `meansDown`. */
+  'aliased-down': { meansDown: true },
   /** A systemd unit that a pattern has found is in the state `failed`. */
   'unit-failed': {},
   /** Such a unit has a problem in any other state. */

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { aliasCheck, aliasResult, type FollowedCheck } from '../../../checks/types/alias.ts';
+import type { CheckCauseKind } from '../../../proto/schema/check-cause-kinds.ts';
 import type { SpecOf } from '../../../proto/schema/definitions.ts';
+import { titleOf, titleText } from '../../../proto/wording/problem-title.ts';
+import { resultCauseOf } from '../../../server/state/upgrade/result-causes.ts';
 import { define } from '../fakes.ts';
 import { context } from '../real-host.ts';
 
@@ -38,4 +41,24 @@ test('an alias of another node reads the catalog, and is critical when it cannot
     status: 'critical',
     output: 'Cannot read the checks of node-2 from the catalog: No server is reachable',
   });
+});
+
+test.each<[string, CheckCauseKind, string]>([
+  ['tcp', 'connection-failed', 'dial tcp db:5432: connect: connection refused'],
+  ['http', 'no-answer', 'Get "http://shop/": i/o timeout'],
+  ['http', 'wrong-answer', 'HTTP GET http://shop/: 502 Bad Gateway Output: '],
+  ['tls', 'certificate', 'TLS shop:443: the certificate of shop is valid for 1 more day'],
+  ['os_service', 'unit-failed', 'Unit a.service: failed (failed), result: timeout'],
+])('an alias of %s with %s has the title that it has on an older agent', (type, kind, output) => {
+  const result = aliasResult([
+    { id: 'a', name: 'a', type, status: 'critical', output, resultCause: { kind } },
+  ]);
+  const fromOutput = resultCauseOf({ node: 'web', output: result.output }, {});
+  for (const service of ['', 'shop']) {
+    const names = { node: 'web', service, serviceName: service, check: 'alias', checkName: 'alias' };
+    const [today, older] = [result.resultCause, fromOutput].map((resultCause) =>
+      titleText(titleOf({ ...names, resultCause }, 'critical', result.output)),
+    );
+    expect(today).toBe(older);
+  }
 });
