@@ -16,7 +16,7 @@ const slow = [
 ];
 const simulations = 'test/sim/**/*.slow.test.ts';
 const realProcesses = 'test/{e2e,interop,torture}/**/*.test.ts';
-/** It builds rollcall twice, so it has its own project, with more time. */
+/** It builds rollcall, so it has its own project, with more time. */
 const npmGit = 'test/e2e/first-steps/npm-git.test.ts';
 const release = 'test/**/*.release.test.ts';
 

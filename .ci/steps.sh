@@ -56,11 +56,6 @@ in_idle_time() {
   nice -n 15 "$@"
 }
 
-# vitest_in_idle_time OPTION…: a test with a low priority can wait long for the CPU, so it gets half an hour.
-vitest_in_idle_time() {
-  in_idle_time npx vitest run --testTimeout 1800000 "$@"
-}
-
 # install_debian PACKAGE…
 install_debian() {
   local missing=() sudo=()

@@ -96,7 +96,9 @@ describe.each(releases)('the files of release %s', (release) => {
 
   test('a new host restores the backup', async () => {
     const server = await hosts.add('new-server');
-    expect(await server.run('restore', pathIn(release, 'server.backup'), ...server.flags)).toMatch(/^0 /);
+    expect(await server.runInProcess('restore', pathIn(release, 'server.backup'), ...server.flags)).toMatch(
+      /^0 /,
+    );
     server.start();
     await expect.poll(() => contentOf(server)).toMatchObject(expected.content);
     await expect.poll(() => request(server, 'GET', 'status/upgrade')).toEqual({ Finalized: true });
@@ -104,10 +106,10 @@ describe.each(releases)('the files of release %s', (release) => {
 
   test('a new cluster restores the snapshot', async () => {
     const server = await hosts.add('new-server');
-    expect(await server.run('init', ...server.flags)).toMatch(/^0 /);
+    expect(await server.runInProcess('init', ...server.flags)).toMatch(/^0 /);
     server.start();
     await expect.poll(() => server.runInProcess('operator', 'raft', 'list-peers')).toContain('leader');
-    expect(await server.run('snapshot', 'restore', pathIn(release, 'snapshot.snap'))).toMatch(/^0 /);
+    expect(await server.runInProcess('snapshot', 'restore', pathIn(release, 'snapshot.snap'))).toMatch(/^0 /);
     expect(await contentOf(server)).toMatchObject(expected.content);
   });
 });

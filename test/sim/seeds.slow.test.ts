@@ -7,22 +7,19 @@ import { runSystemSeed } from './system/run-system.ts';
 
 const furtherSeedsMax = 20;
 
-describe.each(simulations)('$name', ({ lastSeed, cases, run }) => {
+describe.each(simulations)('$name', ({ seeds = [2], cases, run }) => {
   const missing = new Set(cases);
   const simulate = async (seed: number) => {
     for (const occurred of await run(seed)) missing.delete(occurred);
   };
 
-  test.each(Array.from({ length: lastSeed - 1 }, (_, index) => index + 2))(
-    'seed %i violates no rule',
-    simulate,
-  );
+  test.each(seeds)('seed %i violates no rule', simulate);
 
   if (cases === undefined) return;
   // Any change of the code alters what a seed does, so no fixed seed is sure to have a certain case.
   test('each case occurs in some seed', async () => {
     for (let count = 1; missing.size > 0 && count <= furtherSeedsMax; count++)
-      await simulate(lastSeed + count);
+      await simulate(Math.max(...seeds) + count);
     expect([...missing]).toEqual([]);
   });
 });

@@ -1,6 +1,5 @@
 /**
- * The simulations whose seeds the tests run. `npm test` runs seed 1 of some, and CI the following seeds of
- * all.
+ * The simulations whose seeds the tests run. `npm test` runs seed 1 of some, and CI other seeds of all.
  */
 import { expect } from 'vitest';
 import { repeatCommand, runGossipSeed } from './gossip/run-gossip.ts';
@@ -18,8 +17,8 @@ export interface Simulation {
   readonly name: string;
   /** Set if `npm test` runs seed 1. */
   readonly isQuick?: true;
-  /** CI runs the seeds up to this one, and further seeds until all `cases` have occurred. */
-  readonly lastSeed: number;
+  /** CI runs these seeds, and further ones until all `cases` have occurred. Default: seed 2. */
+  readonly seeds?: readonly number[];
   /**
    * What must happen in at least one seed. A simulation in which nothing happens would violate no rule
    * either.
@@ -30,13 +29,12 @@ export interface Simulation {
 }
 
 export const simulations: readonly Simulation[] = [
-  { name: 'Raft with frequent elections', isQuick: true, lastSeed: 2, run: raft({ minutes: 0.2 }) },
-  { name: 'Raft with a minute of faults', lastSeed: 2, run: raft({ minutes: 1 }) },
+  { name: 'Raft with frequent elections', isQuick: true, run: raft({ minutes: 0.2 }) },
+  { name: 'Raft with a minute of faults', run: raft({ minutes: 1 }) },
   {
     // Each change in the journal of an agent must be in the event log once and in order, and every subscriber
     // must receive it.
     name: 'Raft with ten subscribers and many small appends',
-    lastSeed: 2,
     async run(seed) {
       const options = {
         seed,
@@ -55,23 +53,20 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'gossip of fifty members',
-    lastSeed: 2,
     async run(seed) {
       const options = { seed, nodes: 50, minutes: 1.75 };
       expectNone(runGossipSeed(options).failures, repeatCommand(options));
       return [];
     },
   },
-  { name: 'the system with all kinds of faults', lastSeed: 2, run: system({ minutes: 3 }) },
+  { name: 'the system with all kinds of faults', run: system({ minutes: 3 }) },
   {
     name: 'the system with faults of hosts',
     isQuick: true,
-    lastSeed: 2,
     run: system({ minutes: 0.5, faults: hostFaultKinds }),
   },
   {
     name: 'targets',
-    lastSeed: 2,
     async run(seed) {
       const { violations, counts } = await runTargetsSeed({ seed, minutes: 3 });
       expectNone(violations, `npm run sim -- --targets --seed ${seed} --minutes 3`);
@@ -81,7 +76,6 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'a lying host',
-    lastSeed: 2,
     async run(seed) {
       const options = { seed, minutes: 1 };
       expectNone((await runLiarSeed(options)).violations, repeatLiarRun(options));
@@ -90,7 +84,6 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'a lying remote host',
-    lastSeed: 2,
     async run(seed) {
       const options = { seed, minutes: 1, isRemote: true };
       expectNone((await runLiarSeed(options)).violations, repeatLiarRun(options));
@@ -99,7 +92,6 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'remote agents and sites',
-    lastSeed: 2,
     cases: ['failed hosts', 'failed sites'],
     async run(seed) {
       const options = { seed, minutes: 1 };
@@ -110,7 +102,6 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'keys and locks',
-    lastSeed: 2,
     cases: [
       'unknown outcomes',
       'refused transactions',
@@ -129,7 +120,6 @@ export const simulations: readonly Simulation[] = [
   },
   {
     name: 'delivery of notifications',
-    lastSeed: 2,
     cases: ['kill', 'partition', 'quorum loss', 'restore', 'outage', 'flapping'],
     async run(seed) {
       const options = { seed, minutes: 1 };
@@ -141,7 +131,8 @@ export const simulations: readonly Simulation[] = [
   {
     name: 'long histories',
     isQuick: true,
-    lastSeed: 3,
+    // Few histories have a group that recovers in part. That of seed 20 has one.
+    seeds: [2, 20],
     cases: ['firing', 'repeat', 'acknowledged', 'flapping', 'steady', 'partly_resolved', 'resolved'],
     async run(seed) {
       const days = seed === 1 ? 3 : 10;

@@ -1,8 +1,8 @@
 /**
  * Installs rollcall from a git URL as the README says, and follows the README. It needs the npm registry. Each
- * installation builds rollcall, so `packages/npm.release.test.ts` tries each command with the other npm.
+ * installation builds rollcall, so `packages/npm.release.test.ts` has the other ways to install.
  */
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -64,16 +64,4 @@ test('a global installation with the latest npm leads to a ticket and a notifica
     followReadme(npmInstallation(prefix)),
     expectWorkingServer(npmInstallation(prefix), folder),
   ]);
-});
-
-test('an installation into a project leads to a ticket and a notification', async () => {
-  const project = join(folder, 'project');
-  await mkdir(project);
-  await writeFile(join(project, 'package.json'), '{}');
-  await shell(project, readmeCommand(/npm install --allow-git[^`]*/));
-  await followReadme({
-    command: join(project, 'node_modules/.bin/rollcall'),
-    root: join(project, 'node_modules/rollcall'),
-    node: process.execPath,
-  });
 });

@@ -56,9 +56,10 @@ test("the guide's git commands work: globally with the npm of Node.js, and in a 
   });
   const project = `mkdir project && cd project && echo {} >package.json && ${inProject}`;
   const again = 'echo allow-git=root >.npmrc && npm ci';
+  const client = `node --eval 'require("rollcall/client").connect("http://127.0.0.1:1")'`;
   await shell(
     folder,
-    `${project} && ${again} && node_modules/.bin/rollcall --version`,
+    `${project} && ${again} && node_modules/.bin/rollcall --version && ${client}`,
     await withLatestNpm(folder),
   );
 });
