@@ -137,14 +137,20 @@ export class History {
       last?.fromWallMs === ofNode.spans.at(-1)?.fromWallMs && spans.length > 1 ? last!.fromWallMs : null;
     const statusSinceWallMs =
       last?.status === 'unknown' ? ofNode.statusSinceWallMs : (changedWallMs ?? own.statusSinceWallMs);
-    // On a node without an agent, `stale` only means that no agent is checking it, so that time counts as
-    // unknown rather than down.
-    const isStaleUnknown = this.#ports.state().catalog.node(node)?.external === true;
+    const state = this.#ports.state();
+    const row = state.catalog.node(node);
+    const query = { kind: 'node', name: node, sinceWallMs, dayStartsWallMs: [] } as const;
+    const counted =
+      row?.appliedAs === 'targets'
+        ? unknownWhileCutOff(spans, readAvailability(state, query, this.#ports.now()).spans)
+        : spans;
     return {
       spans,
       statusSinceWallMs,
       changes: changesOf(own, sinceWallMs),
-      ...shares(spans, untilWallMs, isStaleUnknown),
+      // On a node without an agent, `stale` only means that no agent is checking it, so that time counts as
+      // unknown rather than down.
+      ...shares(counted, untilWallMs, row?.external === true),
     };
   }
 
@@ -270,6 +276,24 @@ function unknownWhileFailed(ofCheck: readonly Span[], ofNode: readonly Span[]): 
   return spans;
 }
 
+type Period = Pick<Span, 'status' | 'fromWallMs'>;
+
+/**
+ * A check of a target is also critical when the uplink or a parent has failed. The uptime of the target has ''
+ * for that time, and the uptime of the check must not count it either.
+ */
+function unknownWhileCutOff(ofCheck: readonly Period[], ofTarget: readonly Period[]): Period[] {
+  const changes = [
+    ...ofCheck.map(({ status, fromWallMs }) => ({ fromWallMs, check: status })),
+    ...ofTarget.map(({ status, fromWallMs }) => ({ fromWallMs, target: status })),
+  ].sort((a, b) => a.fromWallMs - b.fromWallMs);
+  const now = { check: '', target: '' };
+  return changes.map((change) => {
+    const { check, target, fromWallMs } = Object.assign(now, change);
+    return { fromWallMs, status: check === 'critical' && target === '' ? 'unknown' : check };
+  });
+}
+
 /**
  * Returns the spans for a status that has not changed as far as the event log shows: one span, or none if the
  * status is ''.
@@ -305,7 +329,7 @@ function spansOf(
 }
 
 function shares(
-  spans: readonly Span[],
+  spans: readonly Period[],
   untilWallMs: number,
   isStaleUnknown: boolean,
 ): { upMs: number; knownMs: number } {
