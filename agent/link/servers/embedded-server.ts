@@ -3,6 +3,7 @@
  * starts the server, so that client agents never load server code.
  */
 
+import type { CheckHost } from '../../../checks/types/index.ts';
 import type { RemoteNetwork } from '../../../proto/remote/network.ts';
 import type { Handlers, StreamNetwork } from '../../../proto/rpc/client.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
@@ -29,6 +30,8 @@ export interface ServerContext {
   readonly bootId?: string | null | undefined;
   readonly runtimeFolder?: RuntimeFolder | undefined;
   readonly random: Random;
+  /** The leader pings with these when it tests its uplink. */
+  readonly checkHost: Pick<CheckHost, 'sandbox' | 'pingService'>;
   /** Called for each connection that the RPC port refuses. */
   readonly onRefused: OnRefused;
   /** The same for the remote port. */

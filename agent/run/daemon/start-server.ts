@@ -49,7 +49,7 @@ export interface ServerHostPorts extends Pick<NotifyPorts, 'makeReceiver' | 'pin
 function realPorts(context: ServerContext, refusalOf?: AddressRefusal): ServerHostPorts {
   return {
     loadAuthority,
-    outside: realOutsidePorts(),
+    outside: realOutsidePorts(context),
     testPorts: (target) => testPorts(target, context.config, context.keyring().keys),
     async makeReceiver(config, secrets?: readonly string[]) {
       const { makeReceiver } = await import('../../../server/notify/deliver/receivers/index.ts');

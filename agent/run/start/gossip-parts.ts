@@ -128,6 +128,7 @@ export async function startGossipParts(
     defer,
     keyring,
     onBug,
+    checkHost: host.checkHost,
     bootId: host.bootId,
     runtimeFolder: host.runtimeFolder,
     handlers,

@@ -1,18 +1,24 @@
 /**
- * Knows where the hosts of targets and receivers are, and tests a few of those outside by connecting to them.
+ * Knows where the hosts of targets and receivers are, and tests a few of those outside with a connection or a ping.
  * Names are resolved in advance, because without an uplink they usually cannot be resolved any more.
  */
 import { isIP, isIPv6 } from 'node:net';
 import { type AddressList, listOf } from '../../../proto/parse/address-lists.ts';
-import type { Clock, Endpoint } from '../../../proto/runtime/host.ts';
+import type { Clock } from '../../../proto/runtime/host.ts';
 import { isOutside, networkOf, type Sign } from './uplink-verdict.ts';
+
+/** How a host is tested: with a TCP connection to a port, or with a ping. */
+export interface Probe {
+  readonly host: string;
+  readonly port: number | 'ping';
+}
 
 /** What the leader needs from its host for this. No method rejects. */
 export interface OutsidePorts {
   /** Returns the IP addresses of a name, or none if the lookup fails or is aborted. */
   lookup(host: string, signal: AbortSignal): Promise<readonly string[]>;
-  /** Whether a TCP connection to this IP address is accepted or refused. It sends no data. */
-  answers(address: Endpoint, signal: AbortSignal): Promise<boolean>;
+  /** Whether this IP address answers the ping, or accepts or refuses the connection, which sends no data. */
+  answers(address: Probe, signal: AbortSignal): Promise<boolean>;
   /** Returns the networks to which this host is directly connected, in CIDR notation. */
   subnets(): readonly string[];
 }
@@ -28,8 +34,8 @@ export interface Place {
   readonly isOutside: boolean;
 }
 
-/** A target or receiver that the leader may connect to. */
-export interface Candidate extends Endpoint {
+/** A target or receiver that the leader may test. */
+export interface Candidate extends Probe {
   readonly name: string;
 }
 
@@ -70,6 +76,11 @@ export class OutsideHosts {
   /** Whether the leader has ever reached anything outside by itself. */
   get hasWitness(): boolean {
     return this.#witnesses.some(({ hasAnswered }) => hasAnswered);
+  }
+
+  /** Whether this kind of test has ever got an answer. A leader that can connect may be unable to ping. */
+  canTest({ port }: Probe): boolean {
+    return this.#witnesses.some((each) => each.hasAnswered && (each.port === 'ping') === (port === 'ping'));
   }
 
   /** Forgets all other hosts, and resolves those without an address, or all with `renews`. */
@@ -134,7 +145,7 @@ export class OutsideHosts {
   }
 
   /** Connects to the known addresses, so that a name server that fails does not look like a lost uplink. */
-  async #ask({ host, port }: Endpoint, signal: AbortSignal): Promise<'answers' | 'silent' | 'unresolved'> {
+  async #ask({ host, port }: Probe, signal: AbortSignal): Promise<'answers' | 'silent' | 'unresolved'> {
     const lookup = isIP(host) ? Promise.resolve([host]) : this.#ports.lookup(host, signal);
     const known = this.placeOf(host);
     const { addresses, isOutside } = known.addresses.length > 0 ? known : this.#place(host, await lookup);

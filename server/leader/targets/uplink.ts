@@ -3,11 +3,10 @@
  * targets are silent.
  *
  * An episode begins when a target outside falls silent, and ends as soon as anything outside answers: a check
- * of an agent, or a connection of the leader. Targets that fall silent within one episode do so together. A
+ * of an agent, or a test of the leader. Targets that fall silent within one episode do so together. A
  * target that was failing before has a fault of its own, and proves nothing.
  */
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
-import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
 import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
@@ -21,10 +20,10 @@ import type { AppliedRow } from '../../state/fsm/applied/state.ts';
 import { mayCheckTarget } from '../../state/fsm/applied-selection.ts';
 import { ruleOf } from '../../state/fsm/former-rules.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
-import { storedDoubtOf } from '../../state/fsm/uplink-doubt.ts';
+import { doubtToStore, storedDoubtOf } from '../../state/fsm/uplink-doubt.ts';
 import type { LeaderContext } from '../context.ts';
 import { detectionTimeOf } from './detection-time.ts';
-import { type Candidate, noOutside, OutsideHosts, testTimeoutMs } from './outside-hosts.ts';
+import { type Candidate, noOutside, OutsideHosts, type Probe, testTimeoutMs } from './outside-hosts.ts';
 import { judgeUplink, type Sign, type UplinkVerdict } from './uplink-verdict.ts';
 
 export type UplinkLeader = Pick<LeaderContext, 'clock' | 'state' | 'outside'> &
@@ -49,8 +48,8 @@ interface NetworkCheck {
   readonly host: string;
   /** Whether its success is an answer of `host`. A UDP check also passes without one, and DNS has caches. */
   readonly showsAnswer: boolean;
-  /** Set if it connects by TCP, which the leader can do too. */
-  readonly endpoint: Endpoint | null;
+  /** Set if it connects by TCP or pings, which the leader can do too. */
+  readonly probe: Probe | null;
   answeredMs?: number;
 }
 
@@ -150,7 +149,8 @@ export class Uplink {
     if (hasWorked(stored) && check.showsAnswer)
       episode.silent.set(key, { name: row.name, ...this.#hosts.placeOf(check.host), state: 'silent' });
     if (episode.endedMs === null && episode.phase !== 'judged') return { isTesting: true };
-    return episode.verdict === 'unclear' || this.#isParent(row) ? {} : { doubt: episode.verdict };
+    if (episode.verdict === 'unclear' || this.#isParent(row)) return {};
+    return { doubt: ruleOf(this.#leader.state(), doubtToStore)(episode.verdict) };
   }
 
   /** Returns null for a check that fails by itself. */
@@ -251,7 +251,7 @@ export class Uplink {
     }
     if (!hasWorked(stored) || answeredMs === undefined) return null;
     if (nowMs > answeredMs + intervalMs + timeoutMs + reportMs) return 'silent';
-    const isTestable = this.#hosts.hasWitness && check.endpoint !== null && this.#mayConnect(row);
+    const isTestable = check.probe !== null && this.#hosts.canTest(check.probe) && this.#mayConnect(row);
     return isTestable || intervalMs > awaitedIntervalMsMax ? null : 'awaited';
   }
 
@@ -268,8 +268,10 @@ export class Uplink {
     const collect = forEachSliced([...state().applied.targets.values()], (row) => {
       const checks = this.#isOnlyRemote(row) ? [] : [...this.#checksOf(row).values()];
       for (const { host } of checks) hosts.add(host);
-      const endpoint = checks.find((check) => check.endpoint !== null)?.endpoint;
-      if (endpoint && this.#mayConnect(row)) candidates.push({ ...endpoint, name: row.name });
+      const probes = checks.flatMap((check) => check.probe ?? []);
+      // A connection is cheaper than a ping, which starts a program.
+      const probe = probes.find(({ port }) => port !== 'ping') ?? probes[0];
+      if (probe && this.#mayConnect(row)) candidates.push({ ...probe, name: row.name });
     });
     await runSliced(clock, collect);
     // A router without a connection may answer each lookup with its own address, so known addresses stay then.
@@ -310,7 +312,7 @@ export class Uplink {
         const host = reached ?? (spec.type === 'dns' ? spec.name : undefined);
         if (host === undefined) return [];
         const showsAnswer = reached !== undefined && spec.type !== 'udp';
-        return [[id, { definition, host, showsAnswer, endpoint: tcpEndpointOf(spec, host) }] as const];
+        return [[id, { definition, host, showsAnswer, probe: probeOf(spec, host) }] as const];
       });
       return new Map(checks);
     });
@@ -321,7 +323,8 @@ function hasWorked({ status, isPrediction }: CheckRow): boolean {
   return status === 'passing' || status === 'warning' || isPrediction === true;
 }
 
-function tcpEndpointOf(spec: CheckSpec, host: string): Endpoint | null {
+function probeOf(spec: CheckSpec, host: string): Probe | null {
+  if (spec.type === 'icmp') return { host, port: 'ping' };
   const port = ['http', 'tcp', 'tls', 'grpc', 'h2ping'].includes(spec.type)
     ? endpointOf(spec)?.port
     : undefined;

@@ -5,3 +5,8 @@ import type { UplinkDoubt } from '../../../proto/schema/result-cause.ts';
 export function storedDoubtOf({ resultCause }: CheckRow): UplinkDoubt | undefined {
   return resultCause?.kind === 'uplink' ? resultCause.doubt : undefined;
 }
+
+/** Returns what the leader stores for its verdict. Call it through `ruleOf`. */
+export function doubtToStore(verdict: UplinkDoubt): UplinkDoubt {
+  return verdict;
+}

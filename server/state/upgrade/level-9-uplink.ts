@@ -3,13 +3,15 @@
  * rows have no cause, so their time counts as down, and the leader finds its verdict only in their output.
  */
 import { uplinkLines } from '../../../proto/wording/uplink-doubt.ts';
-import { storedDoubtOf } from '../fsm/uplink-doubt.ts';
+import { doubtToStore, storedDoubtOf } from '../fsm/uplink-doubt.ts';
 import { type StepPart, was } from './step.ts';
 
 export const uplink: StepPart = {
   formerRules: [
     was(storedDoubtOf, ({ output, hasAnswered }) =>
-      (['doubted', 'lost'] as const).find((doubt) => !hasAnswered && output.includes(uplinkLines[doubt])),
+      !hasAnswered && output.includes(uplinkLines.doubted) ? 'doubted' : undefined,
     ),
+    // The line for `lost` would say that the time counts as unknown.
+    was(doubtToStore, () => 'doubted' as const),
   ],
 };

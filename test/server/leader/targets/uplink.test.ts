@@ -5,11 +5,13 @@ import { TargetChecks } from '../../../../agent/local/applied/target-checks.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import type { Endpoint } from '../../../../proto/runtime/host.ts';
 import { sleep } from '../../../../proto/runtime/tasks/notifier.ts';
+import { History } from '../../../../server/events/history.ts';
 import { TargetMonitor } from '../../../../server/leader/targets/monitor.ts';
 import type { OutsidePorts } from '../../../../server/leader/targets/outside-hosts.ts';
 import { parsedOrNull } from '../../../../server/state/fsm/parsed-rows.ts';
 import { level9 } from '../../../../server/state/upgrade/level-9.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
+import { logOf } from '../../history-log.ts';
 import { target as site, Teams } from '../../notify/teams.ts';
 
 /** The address of `NAME.example.com`. `shop`, `wiki` and `talk` are one machine. */
@@ -27,11 +29,12 @@ const addresses: Readonly<Record<string, string>> = {
 const outside = ['shop', 'blog', 'docs', 'chat', 'internet'];
 const addressOf = (host: string) => addresses[host.replace('.example.com', '')]!;
 const sites = (...names: string[]) => names.map((name) => site(name));
-const pinged = (name: string) => site(name, {}, { tcp: undefined, icmp: `${name}.example.com` });
+const pinged = (name: string, interval = '10s') =>
+  site(name, {}, { tcp: undefined, icmp: `${name}.example.com`, interval });
 const hint = 'our own connection may be the cause';
 
 /** One server checks these targets, by default every 10 s. `receivers` are the servers of its receivers. */
-async function checked(targets: ReturnType<typeof site>[], receivers = ['relay']) {
+async function checked(targets: ReturnType<typeof site>[], receivers = ['relay'], mayPing = true) {
   const [run, clock, end] = [new Teams(targets), new VirtualClock(), new AbortController()];
   setMaxListeners(0, end.signal);
   onTestFinished(() => end.abort());
@@ -39,7 +42,8 @@ async function checked(targets: ReturnType<typeof site>[], receivers = ['relay']
   const world = { silent: new Set<string>(), resolves: true, hasRoute: true, connections: [] as string[] };
   const ports: OutsidePorts = {
     lookup: async (host) => (world.resolves ? [addressOf(host)] : []),
-    async answers({ host }, signal) {
+    async answers({ host, port }, signal) {
+      if (port === 'ping' && !mayPing) return false;
       world.connections.push(host);
       if (!world.silent.has(host)) return true;
       await sleep(clock, 60_000, signal);
@@ -165,7 +169,7 @@ test.each([
     [site('shop'), site('blog', {}, { interval: '1h' })],
     ['relay'],
   ],
-  ['targets that are only pinged', [pinged('shop'), pinged('blog')], ['relay']],
+  ['targets that are only pinged', [pinged('shop'), pinged('blog', '1h')], ['relay']],
 ])('a lost uplink is recognized by %s', async (_, targets, receivers) => {
   const { run, cut, histories } = await checked(targets, receivers);
   await cut(330);
@@ -189,8 +193,14 @@ test.each([
   expect(run.firstLines()).toContain('ops: shop is down: no response before the timeout');
 });
 
-test('no time is unknown while a ping is answered, which the leader cannot test by itself', async () => {
-  const { silence, histories } = await checked([...sites('shop', 'blog'), pinged('docs')]);
+test('the agents find the uplink lost if the leader has nothing to test', async () => {
+  const { cut, histories } = await checked([pinged('shop'), pinged('blog', '1m')], ['relay'], false);
+  await cut(100);
+  expect(histories()).toEqual(['up unknown', 'up unknown']);
+});
+
+test.each([true, false])('no time is unknown while a ping is answered (leader may ping: %s)', async (may) => {
+  const { silence, histories } = await checked([...sites('shop', 'blog'), pinged('docs', '1m')], [], may);
   await silence(100, 'shop', 'blog');
   expect(histories()).toEqual(['up down', 'up down', 'up']);
 });
@@ -322,6 +332,32 @@ test('until an upgrade is finalized, only the text has the verdict, and it is wr
   expect(state.catalog.check('shop', 'port')).toBe(row);
   expect(histories()).toEqual(['up down', 'up down']);
   expect(run.messages()).toEqual([expect.stringContaining(hint), expect.stringContaining(hint)]);
+  expect(row!.output).not.toContain('unknown');
+  Object.assign(state, { formerRules: new Map() });
+  await cut(10);
+  expect(histories()).toEqual(['up unknown', 'up unknown']);
+});
+
+test('the uptime of a check leaves out the time that is unknown for its target', async () => {
+  const { run, cut, silence } = await checked(sites('shop', 'blog'));
+  await cut(100);
+  await silence(60);
+  await silence(100, 'blog');
+  const clock = new VirtualClock();
+  clock.wallMs = () => run.fsm.wallMs;
+  const history = new History({
+    source: logOf(run.fsm),
+    clock,
+    state: () => run.fsm.fsm.state,
+    now: () => ({ wallMs: run.fsm.wallMs, clusterMs: run.fsm.clusterMs, leaderlessSinceWallMs: null }),
+  });
+  const downMs = async (node: string, check: string) => {
+    const { upMs, knownMs } = await history.read({ node, check, sinceWallMs: 0 });
+    return knownMs - upMs;
+  };
+  expect(await downMs('shop', 'port')).toBe(0);
+  expect(await downMs('blog', 'port')).toBe(await downMs('blog', ''));
+  expect(await downMs('blog', 'port')).toBeGreaterThan(0);
 });
 
 test('a threshold that predicts a failure is told, and is down time only once the failure has come', async () => {
