@@ -274,6 +274,15 @@ export const actions: readonly PageAction[] = [
     meanwhile: (api, id) => api('DELETE', `/v1/silences/${id}`),
   },
   {
+    name: 'move a plan that follows the cluster',
+    source: 'maintenance/form.tsx',
+    prepare: plan({ Cron: '0 3 * * 1' }),
+    path: '/maintenance/ID',
+    fields: { Start: '2099-01-06T04:00' },
+    button: 'Save',
+    effects: having(silences, 'ID*', '0 4 * * 2', '"InClusterZone":true'),
+  },
+  {
     name: 'cancel a plan',
     source: 'parts/maintenance.tsx',
     prepare: twice(plan()),

@@ -49,7 +49,7 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
   const hasDefault = isReceiver && choice;
   // Only the first receiver is surely meant for everything. For each further one, the form asks.
   const initial = { ...shape.initial, ...(hasDefault && choice.Receivers.length === 0 && { default: true }) };
-  const extra = settings && settingsPart(settings);
+  const extra = settings && settingsPart(settings, true);
   /** The name of a new definition, from the request that adds it until the servers refuse that. */
   const sentName = useRef('');
   const form = useForm<ApiDefinition>({

@@ -16,25 +16,27 @@ const fields = {
   page_url: {
     label: 'Link in messages',
     hint: 'The address of this page, as recipients can open it, such as https://rollcall.example.com. That needs a reverse proxy or a VPN, and can wait. With it, a message has links that open and acknowledge the problem. Single sign-on needs it too.',
-    proposed: ownAddress,
     mistakeOf: (text: string) =>
       isLocalUrl(text) ? 'this address leads each recipient to their own device' : undefined,
   },
   timezone: {
     label: 'Time zone of messages',
     hint: 'Such as Europe/Berlin. Reports, the status page and all schedules without a zone of their own follow it too. If it is empty, the zone of the first server is used.',
-    proposed: browserZone,
     ...zoneInput,
   },
 };
 
-/** Returns the fields, which propose the values of the browser until something is saved, and their request. */
-export function settingsPart({ PageURL, Timezone, FromFile, Saved }: MessageSettings) {
+/**
+ * Returns the fields and their request. Until something is saved, the fields propose the values of the browser.
+ * Its time zone is proposed only for a new cluster, because saving a link must not move a schedule or a report.
+ */
+export function settingsPart(settings: MessageSettings, isFirstReceiver = false) {
+  const { PageURL, Timezone, FromFile, Saved, HasSchedules } = settings;
   const stored: Record<string, string> = { page_url: PageURL, timezone: Timezone };
+  const proposed = { page_url: ownAddress, timezone: isFirstReceiver && !HasSchedules ? browserZone : '' };
+  const shown: Record<string, string> = Saved ? stored : proposed;
   const own = Object.entries(fields).filter(([key]) => !FromFile.includes(key));
-  const texts = Object.fromEntries(
-    own.map(([key, { label, proposed }]) => [label, Saved ? stored[key]! : proposed]),
-  );
+  const texts = Object.fromEntries(own.map(([key, { label }]) => [label, shown[key]!]));
   const view = (input: (field: Field) => ComponentChildren) =>
     Object.entries(fields).map(([key, field]) =>
       FromFile.includes(key) ? (

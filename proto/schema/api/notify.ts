@@ -63,6 +63,10 @@ export const notifyStatus = z.object({
       Timezone: text,
       FromFile: z.array(text).describe('Which of `page_url` and `timezone` a file sets.'),
       Saved: z.boolean().describe('Whether the web page has ever set them.'),
+      HasSchedules: z
+        .boolean()
+        .optional()
+        .describe('Whether another time zone would move a cron job, a check or a repeated silence.'),
     })
     .optional()
     .describe('The address and the time zone that messages use.'),

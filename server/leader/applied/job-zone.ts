@@ -69,6 +69,8 @@ export function zoneShownBy(
     const fitting = [reported, defined].find((each) => each && each !== known && isDueIn(each, withinMs));
     if (fitting) return result(fitting);
   }
+  // A move away from an earlier zone of the definition would hold again if somebody wrote that zone once more.
+  if (!isInClusterZone && run.timezone?.insteadOf && run.timezone.insteadOf !== defined) return result(known);
   if (!isInClusterZone || run.timezone !== undefined) return undefined;
   // The host has the zone of the cluster today, and will keep it when the cluster gets another one. A run shows
   // that by its time only if the job is not due in every hour.

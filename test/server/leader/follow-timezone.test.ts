@@ -85,6 +85,16 @@ test('what names no zone follows notify.timezone at once, and apply says so', as
   expect(await zones()).toEqual([tokyo]);
 });
 
+test('the web page learns whether another zone would move a schedule', async () => {
+  const levels = [commandLevels.supported, commandLevels.previous];
+  const answers: unknown[] = [];
+  for (const level of levels) {
+    const { call } = await started(level);
+    answers.push((await call('GET /v1/notify/status', { param: '', query: '' } as never)).Settings);
+  }
+  expect(answers).toMatchObject([{ HasSchedules: true }, { HasSchedules: false }]);
+});
+
 test('they also follow a zone that comes without a request', async () => {
   const { cluster, server, zones } = await started();
   await until(

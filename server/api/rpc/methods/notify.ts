@@ -31,6 +31,7 @@ import {
   unroutedHosts,
   usedReceivers,
 } from '../../../leader/applied/who-is-told.ts';
+import { followedZones } from '../../../leader/follow-timezone.ts';
 import { explain, knownSubject, withOnlyCheck } from '../../../notify/decide/explain.ts';
 import { recipientsOf } from '../../../notify/decide/routing/routing.ts';
 import { unknownReceiver } from '../../../notify/deliver/deliveries.ts';
@@ -131,6 +132,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
           Timezone: timezone,
           FromFile: fromFile,
           Saved: messageSettings !== null,
+          HasSchedules: followedZones(consensus.fsm.state).size > 0,
         },
         Lag: running === null ? 0 : countEvents(events.gaps, running.offset + 1, events.last),
         Receivers:

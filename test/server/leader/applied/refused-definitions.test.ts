@@ -38,3 +38,22 @@ test('a stored definition that is refused still runs, an unreadable one stops no
     { output: expect.stringMatching(/"refused" runs, but .*assert.body.*\n.*cannot read "unreadable"/) },
   ]);
 });
+
+test('a warning names the stored routes and silences whose zone is an abbreviation', () => {
+  const harness = new FsmHarness();
+  const { state } = harness.fsm;
+  const routes = ['UTC', 'BST'].map((timezone) => ({ receiver: 'nobody', hours: '09:00-17:00', timezone }));
+  state.appliedNotify = JSON.stringify({ routes });
+  const match = { node: 'web-1', service: '', check: '', tag: '', labels: {} };
+  const common = { by: 'ann', reason: 'work', match, startWallMs: null, durationMs: 60_000 };
+  const zones = { written: {}, following: { isInClusterZone: true as const } };
+  for (const [id, mark] of Object.entries(zones)) {
+    const recurring = { cron: '0 3 * * 0', timezone: 'CET', endWallMs: null, ...mark };
+    harness.commit({ kind: 'silence.put', silence: { ...common, id, recurring } });
+  }
+  const leader = { id: 's1', state: () => state, notify: { config: () => null } } as unknown as LeaderContext;
+  expect(finish(findDefinitionWarnings(leader))[0]!.output.split('\n')).toEqual([
+    expect.stringMatching(/^The applied notify.routes\[1\].timezone is in use, .* Europe\/London/),
+    expect.stringMatching(/^The zone of the silence written is in use, .* Europe\/Berlin/),
+  ]);
+});

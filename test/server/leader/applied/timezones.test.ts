@@ -204,3 +204,14 @@ test('a job that 2.0 has moved stays there, until a run is on time by its defini
   run(`08:00 ${newYork}`);
   expect(zones()).toEqual([berlin, berlin]);
 });
+
+test('a move by 2.0 does not come back when its zone is written again later', () => {
+  const harness = new FsmHarness(commandLevels.previous);
+  const { run, zone } = jobIn(harness);
+  run(`14:00 ${newYork}`);
+  finalize(harness);
+  apply(harness, { cron_jobs: [{ ...job, timezone: newYork }] }, berlin);
+  run(`08:00 ${newYork}`);
+  apply(harness, { cron_jobs: [{ ...job, ...written }] }, berlin);
+  expect(zone()).toBe(berlin);
+});
