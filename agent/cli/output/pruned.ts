@@ -21,9 +21,12 @@ export function prunedLines(changes: readonly Change[], isDryRun: boolean): stri
       `To replace a URL that has leaked, run \`${removeCommand(withUrl)}\` and apply the job again.`,
     );
   const kept = changes.filter(({ Restorable }) => Restorable);
+  // `rollcall remove` has no word for the heartbeat.
+  const erasable = kept.filter(({ Kind }) => Kind in removeWords);
+  const advice = erasable.length > 0 ? ` To erase it for good, run \`${removeCommand(erasable)}\`.` : '';
   if (kept.length > 0)
     lines.push(
-      `What is pruned ${isDryRun ? 'would get' : 'gets'} back its URL, hidden values and silences if you apply it again within ${prunedKeptDays} days. To erase it for good, run \`${removeCommand(kept)}\`.`,
+      `What is pruned ${isDryRun ? 'would get' : 'gets'} back its URL, hidden values and silences if you apply it again within ${prunedKeptDays} days.${advice}`,
     );
   return lines;
 }
@@ -44,7 +47,7 @@ function restoredLine({ Kind, Name, Restored }: Change, isDryRun: boolean): stri
 }
 
 function removeCommand(changes: readonly Change[]): string {
-  const words = new Set(changes.map(({ Kind }) => removeWords[Kind] ?? 'KIND'));
+  const words = new Set(changes.map(({ Kind }) => removeWords[Kind]));
   const word = words.size === 1 ? [...words][0] : 'KIND';
-  return `rollcall remove ${word} ${changes.length === 1 && word !== 'KIND' ? changes[0]!.Name : 'NAME'}`;
+  return `rollcall remove ${word} ${changes.length === 1 ? changes[0]!.Name : 'NAME'}`;
 }

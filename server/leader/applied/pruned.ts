@@ -54,9 +54,10 @@ export function parseReturning<Kind extends DefinitionKind>(
   const row = typeof name === 'string' ? findPruned(state, { kind, name }, editor) : undefined;
   const old = row && parsedOrNull(kind, row);
   if (!row || !old) return parse(state);
-  const { source, isRestricted, creator } = row;
+  const { source, isRestricted, creator, predatesSecrecy } = row;
   const marks = { ...(isRestricted && { isRestricted }), ...(creator && { creator }) };
-  const stored: AppliedRow = { kind, name: row.name, source, revision: 0, ...marks };
+  const exemption = predatesSecrecy && { predatesSecrecy };
+  const stored: AppliedRow = { kind, name: row.name, source, revision: 0, ...marks, ...exemption };
   const result = parse({ ...state, applied: { ...state.applied, [kind]: new Map([[row.name, stored]]) } });
   if (!result.ok) return result;
   const submitted = result.definition;

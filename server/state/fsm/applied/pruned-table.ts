@@ -15,7 +15,7 @@ import { type ApplyResult, unchanged } from '../outcome.ts';
 import { endsWithNode, silenceAfterClockStep } from '../silences/table.ts';
 import { defineTable, type RestoreContext } from '../table.ts';
 import { afterClockStep } from './cron-commands.ts';
-import { type AppliedState, cronRun, editorMarks } from './state.ts';
+import { type AppliedState, appliedRow, cronRun, editorMarks } from './state.ts';
 
 export const prunedKeptMs = prunedKeptDays * 24 * 3_600_000;
 /** There is room for all that a cluster can have at one time. `length` counts the JSON of the definitions. */
@@ -32,6 +32,7 @@ const prunedRow = prunedName.extend({
   /** The JSON of the definition. */
   source: z.string().refine((source) => isRecord(tryParseJson(source))),
   ...editorMarks.shape,
+  predatesSecrecy: appliedRow.shape.predatesSecrecy,
   /** Set if an editor has pruned the definition: the id of that token or login. */
   prunedBy: z.string().exactOptional(),
   /** Set for a cron job. It has the secret of the URL. */

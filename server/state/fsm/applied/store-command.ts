@@ -3,6 +3,7 @@
  * and gives that back to the definitions that the leader has recognized.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
@@ -80,8 +81,9 @@ export function applyStore(change: StoreChange, body: StoreCommand): ApplyResult
 function rowOf({ state, catalog }: StoreChange, { kind, name }: Named): Leaving[] {
   const stored = state.applied[kind].get(name);
   if (stored === undefined) return [];
-  const { source, isRestricted, creator } = stored;
-  const row = { kind, name, source, ...(isRestricted && { isRestricted }), ...(creator && { creator }) };
+  const { source, isRestricted, creator, predatesSecrecy } = stored;
+  const marks = { ...(isRestricted && { isRestricted }), ...(creator && { creator }) };
+  const row = { kind, name, source, ...marks, ...(predatesSecrecy && { predatesSecrecy }) };
   if (kind === 'fleet_checks') return [row];
   const run = state.cronRuns.get(name);
   const reason = catalog.check(name, nodeMaintenance)?.notes;
@@ -107,7 +109,13 @@ function silencesOf({ kind, name }: Leaving, ended: readonly Silence[]): Silence
 
 function giveBack(change: StoreChange, row: PrunedRow): void {
   const { state, wallMs } = change;
-  const { name, run } = row;
+  const { kind, name, run, predatesSecrecy } = row;
+  // An unchanged definition runs again on the remote hosts that had it.
+  if (predatesSecrecy && (kind === 'fleet_checks' || kind === 'targets')) {
+    const stored = state.applied[kind].get(name);
+    if (stored && isDeepStrictEqual(JSON.parse(stored.source), JSON.parse(row.source)))
+      state.applied[kind].set(name, { ...stored, predatesSecrecy });
+  }
   const { silences, maintenance } = unfinishedOf(row, wallMs);
   for (const each of silences) putSilenceBack(change, each);
   if (maintenance !== undefined) {
@@ -116,6 +124,6 @@ function giveBack(change: StoreChange, row: PrunedRow): void {
     applyMaintenance(change, { node: name, enable: true, reason, durationMs });
   }
   // The job could not report while it was pruned, so no run of that time is expected.
-  if (run !== undefined && row.kind === 'cron_jobs')
+  if (run !== undefined && kind === 'cron_jobs')
     setCronRun(state, name, { ...resumed(run, wallMs), name, ...(run.isPaused && { isPaused: true }) });
 }

@@ -13,7 +13,9 @@ import { keepWithinLimits, prunedMax } from '../../../../server/state/fsm/applie
 import { pruneField } from '../../../../server/state/fsm/applied/store-command.ts';
 import { ruleOf } from '../../../../server/state/fsm/former-rules.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
+import { TestCluster, type TestServer, until } from '../../cluster.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
+import { restoreSnapshot, saveSnapshot } from '../../snapshots.ts';
 import { type Definitions, sourcesOf } from './sources.ts';
 
 const author = { by: 'ann', token: '' };
@@ -306,6 +308,36 @@ test('the leader erases a pruned definition with one entry, and an apply that co
   expect([state.pruned.size, state.index]).toEqual([0, index + 1]);
   const { error } = cluster.commit({ kind: 'definitions.store', ...commandOf(plan, author, 'dc1') });
   expect(error).toMatchObject({ code: 'INDEX_CHANGED' });
+});
+
+test('a prune can be undone at the next leader, and in a cluster that has restored a snapshot', async () => {
+  const put = (cluster: TestCluster, { rpc }: TestServer, definitions: Definitions) =>
+    until(
+      cluster,
+      rpc.call('fleet.put', { definitions: sourcesOf(definitions), prune: true, dryRun: false, by: '' }),
+    );
+  const site = (key?: string) => ({ targets: [{ name: 'shop', checks: [check(web(shop, key))] }] });
+  const [first, second] = [new TestCluster('pruned'), new TestCluster('restored')];
+  const leader = await first.grow(3);
+  await first.settle(2_000);
+  await put(first, leader, { ...job(), ...site() });
+  const match = { node: 'x', service: '', check: '', tag: '', labels: {} };
+  const times = { startWallMs: null, durationMs: hourMs, recurring: weekly };
+  const silence = { id: 'weekly', by: 'ann', reason: 'work', match, ...times };
+  await until(first, leader.rpc.call('silence.put', { silence, isMaintenance: true }));
+  const { secret } = leader.consensus.fsm.state.cronRuns.get('x')!;
+  await put(first, leader, {});
+  const pieces = await until(first, saveSnapshot(leader.rpc));
+  leader.crash();
+  const next = await first.leader(first.servers.filter((server) => server !== leader));
+  const restored = await second.grow(1);
+  await until(second, restoreSnapshot(restored.rpc, 'r', pieces));
+  for (const [cluster, server] of [[first, next] as const, [second, restored] as const]) {
+    await put(cluster, server, { ...job(), ...site(hidden) });
+    const { cronRuns, silences, applied } = server.consensus.fsm.state;
+    expect([cronRuns.get('x')!.secret, [...silences.keys()]]).toEqual([secret, ['weekly']]);
+    expect(applied.targets.get('shop')!.source).toContain('s3cr3tXYZ');
+  }
 });
 
 test('a step of the clock leaves a pruned silence its remaining time', () => {

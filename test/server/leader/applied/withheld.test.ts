@@ -4,7 +4,7 @@ import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { notifySchema } from '../../../../proto/schema/notify/settings.ts';
 import { type JoinTokenDraft, nodePatterns } from '../../../../proto/schema/rpc/enrollment.ts';
 import { workOf } from '../../../../server/leader/applied/agent-work.ts';
-import { planApply } from '../../../../server/leader/applied/plan.ts';
+import { commandOf, planApply } from '../../../../server/leader/applied/plan.ts';
 import { recipientsOf } from '../../../../server/notify/decide/routing/routing.ts';
 import { isWithheld } from '../../../../server/state/fsm/applied/withheld.ts';
 import { metaOf } from '../../../../server/state/fsm/catalog/host-fields.ts';
@@ -137,6 +137,24 @@ test('after the upgrade, apply takes a check for withheld only if it is changed'
     return given?.kind === 'fleet_checks' ? isWithheld(state, given.definition, node) : undefined;
   };
   expect(['10s', '20s'].map(isWithheldWith)).toEqual([false, true]);
+});
+
+test.each([
+  ['unchanged', '10s', 'http'],
+  ['changed', '20s', 'refused'],
+])('after a prune is undone, a remote host has its %s check from before the upgrade', (_, interval, type) => {
+  const cluster = new Cluster(8);
+  cluster.enroll({});
+  const definition = { ...check, http: 'http://t.example/bot123456:TOKEN/getMe' };
+  cluster.define({ fleet_checks: [definition] });
+  const state = upgradeState(cluster.fsm.state, 9);
+  const removal = commandOf(runAtOnce(planApply(state, [], true)), { by: '', token: '' }, 'dc1');
+  cluster.commit({ kind: 'definitions.store', ...removal, prune: {} });
+  const again = { fleet_checks: [{ ...definition, interval }] };
+  const [given] = runAtOnce(planApply(state, sourcesOf(again), false)).given;
+  expect(given?.kind === 'fleet_checks' && isWithheld(state, given.definition, node)).toBe(type !== 'http');
+  cluster.define(again);
+  expect(spec(cluster).type).toBe(type);
 });
 
 test('a host that enrolls after the upgrade gets no token from an older definition', () => {

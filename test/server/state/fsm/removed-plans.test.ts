@@ -5,6 +5,7 @@ import { silencesAfterForceLeave } from '../../../../server/state/fsm/enrollment
 import { ruleOf } from '../../../../server/state/fsm/former-rules.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 import { silenceNodes } from '../../notify/commands.ts';
+import { Fleet } from '../../notify/fleet.ts';
 import { Teams, target } from '../../notify/teams.ts';
 
 test('the successor of a removed target is not in its planned maintenance, and other plans stay', () => {
@@ -67,4 +68,29 @@ test.each([
     }
     expect([...state.silences.keys()]).toEqual(expected);
   }
+});
+
+test.each([
+  [false, ['once']],
+  [true, []],
+])('when the last host of a site gets force-leave (--revoke: %s), the site keeps %j', (revokes, expected) => {
+  const harness = new FsmHarness();
+  const { state } = harness.fsm;
+  const fleet = new Fleet(harness);
+  fleet.addHost('till', { site: 'lisbon' });
+  const { silence } = silenceNodes('') as Extract<CommandBody, { kind: 'silence.put' }>;
+  const match = { ...silence.match, labels: { site: 'lisbon' } };
+  const plans = { once: null, nightly: { cron: '0 20 * * *', timezone: 'UTC', endWallMs: null } };
+  for (const [id, recurring] of Object.entries(plans)) {
+    const plan = { ...silence, id, match, recurring };
+    harness.commit({ kind: 'silence.putMaintenance', silence: plan, announcement: '', accessorId: '' });
+  }
+  fleet.failSite('lisbon');
+  harness.commit({
+    kind: 'node.retire',
+    node: 'till',
+    isLeaving: false,
+    ...silencesAfterForceLeave(revokes),
+  });
+  expect([state.catalog.node('lisbon'), [...state.silences.keys()]]).toEqual([undefined, expected]);
 });
