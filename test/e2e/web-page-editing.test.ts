@@ -274,6 +274,7 @@ describeWithNamespace('editing on the web page', ['chromium-headless-shell'], ()
     await page.addInitScript(`localStorage.setItem('rollcall-token', '${managementToken}')`);
     await page.goto(`${agent.url}/ui/notifications`);
     expect(await field('Link in messages').inputValue()).toBe('');
+    expect(await field('Time zone of messages').inputValue()).toBe('');
     await field('Time zone of messages').fill('Europe/Berlin');
     await press('Use these values');
     await see('Messages use them.');
