@@ -43,7 +43,7 @@ test('a warning names the stored routes and silences whose zone is an abbreviati
   const harness = new FsmHarness();
   const { state } = harness.fsm;
   const routes = ['UTC', 'BST'].map((timezone) => ({ receiver: 'nobody', hours: '09:00-17:00', timezone }));
-  state.appliedNotify = JSON.stringify({ routes });
+  Object.assign(state, { appliedNotify: JSON.stringify({ routes }) });
   const match = { node: 'web-1', service: '', check: '', tag: '', labels: {} };
   const common = { by: 'ann', reason: 'work', match, startWallMs: null, durationMs: 60_000 };
   const zones = { written: {}, following: { isInClusterZone: true as const } };
