@@ -73,7 +73,8 @@ export function parseReturning<Kind extends DefinitionKind>(
     ...submitted,
     before: undefined,
     isUnchanged: false,
-    marks: submitted.isUnchanged ? marks : submitted.marks,
+    // The state machine compares the texts, in which the order of the keys counts.
+    ...(submitted.isUnchanged && { source, marks }),
     returned: { row, usesHidden: hasHidden(given) },
   };
   return { ...result, definition };

@@ -3,7 +3,6 @@
  * and gives that back to the definitions that the leader has recognized.
  */
 
-import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
@@ -113,8 +112,7 @@ function giveBack(change: StoreChange, row: PrunedRow): void {
   // An unchanged definition runs again on the remote hosts that had it.
   if (predatesSecrecy && (kind === 'fleet_checks' || kind === 'targets')) {
     const stored = state.applied[kind].get(name);
-    if (stored && isDeepStrictEqual(JSON.parse(stored.source), JSON.parse(row.source)))
-      state.applied[kind].set(name, { ...stored, predatesSecrecy });
+    if (stored?.source === row.source) state.applied[kind].set(name, { ...stored, predatesSecrecy });
   }
   const { silences, maintenance } = unfinishedOf(row, wallMs);
   for (const each of silences) putSilenceBack(change, each);

@@ -150,7 +150,8 @@ test.each([
   const state = upgradeState(cluster.fsm.state, 9);
   const removal = commandOf(runAtOnce(planApply(state, [], true)), { by: '', token: '' }, 'dc1');
   cluster.commit({ kind: 'definitions.store', ...removal, prune: {} });
-  const again = { fleet_checks: [{ ...definition, interval }] };
+  const reordered = Object.fromEntries(Object.entries(definition).reverse());
+  const again = { fleet_checks: [{ ...reordered, interval }] };
   const [given] = runAtOnce(planApply(state, sourcesOf(again), false)).given;
   expect(given?.kind === 'fleet_checks' && isWithheld(state, given.definition, node)).toBe(type !== 'http');
   cluster.define(again);
