@@ -13,8 +13,11 @@ import { joinNames } from '../../../proto/wording/join-names.ts';
 const hostKeys = new Set(['from', 'hello', 'tls_ca_file', 'tls_cert_file', 'tls_key_file']);
 const receiverPrefix = 'receiver ';
 
-export function digestsOf(config: NotifyConfig | null): NotifyDigests {
-  if (config === null || (config.receivers.length === 0 && config.heartbeat === null)) return {};
+/** `hasFollowers` says that stored schedules can follow the zone in the leader's file, even beside applied rules. */
+export function digestsOf(config: NotifyConfig | null, hasFollowers: boolean): NotifyDigests {
+  if (config === null) return {};
+  if (config.receivers.length === 0 && config.heartbeat === null)
+    return hasFollowers && config.timezone ? { timezone: digestOf(config.timezone) } : {};
   const {
     receivers,
     pageUrl,
@@ -31,12 +34,11 @@ export function digestsOf(config: NotifyConfig | null): NotifyDigests {
     const shared = Object.entries(receiver).filter(([key]) => !hostKeys.has(key));
     parts[`${receiverPrefix}${receiver.name}`] = Object.fromEntries(shared);
   }
-  return Object.fromEntries(
-    Object.entries(parts).map(([name, value]) => [
-      name,
-      createHash('sha256').update(JSON.stringify(value, sorted)).digest('hex').slice(0, 8),
-    ]),
-  );
+  return Object.fromEntries(Object.entries(parts).map(([name, value]) => [name, digestOf(value)]));
+}
+
+function digestOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value, sorted)).digest('hex').slice(0, 8);
 }
 
 /**

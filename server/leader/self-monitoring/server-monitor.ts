@@ -6,6 +6,8 @@ import type { Disk } from '../../../proto/runtime/host.ts';
 import type { ProbeAnswer } from '../../../proto/schema/rpc/self-monitoring.ts';
 import type { ServerFolder } from '../../host.ts';
 import type { NotifyRules } from '../../notify/rules.ts';
+import { storesUnwrittenZones } from '../../state/fsm/applied/zones.ts';
+import { ruleOf } from '../../state/fsm/former-rules.ts';
 import { digestsOf } from './config-differences.ts';
 import { DiskProbe } from './disk-probe.ts';
 import { QuorumAlarm, type QuorumAlarmOptions } from './quorum-alarm.ts';
@@ -52,7 +54,7 @@ export class ServerMonitor {
       problem: ofRaft ?? (skipped.problem || problem),
       space,
       usages: this.#options.usages(),
-      notify: digestsOf(notify.configInFiles()),
+      notify: digestsOf(notify.configInFiles(), ruleOf(consensus.fsm.state, storesUnwrittenZones)()),
       appliedNotify: notify.findings,
       nowMs: clock.nowMs(),
     };

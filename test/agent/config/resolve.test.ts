@@ -96,5 +96,5 @@ test("a route in a server's file follows the cluster, and compares as in 1.6", (
       .routes.slice(0, 2)
       .map(({ hours }) => hours!.timezone),
   ).toEqual(['Europe/Berlin', 'UTC']);
-  expect(digestsOf(config)).toEqual(digestsOf(notifyConfigOf(notify as never)));
+  expect(digestsOf(config, true)).toEqual(digestsOf(notifyConfigOf(notify as never), true));
 });

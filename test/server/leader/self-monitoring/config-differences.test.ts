@@ -10,7 +10,7 @@ const usual = { receivers: [webhook('ops')] };
 
 function differences(...all: ReadonlyArray<NotifySettings | null>) {
   const digests = all.map(
-    (each, index) => [`s${index + 1}`, digestsOf(each && notifyConfigOf(each))] as const,
+    (each, index) => [`s${index + 1}`, digestsOf(each && notifyConfigOf(each), true)] as const,
   );
   return Object.fromEntries(findDifferences(new Map(digests)));
 }
@@ -26,6 +26,12 @@ test.each<[string, NotifySettings | null]>([
 
 test('servers without receivers are named also when they are the majority', () => {
   expect(Object.keys(differences(null, null, usual))).toEqual(['s1', 's2']);
+});
+
+test('a time zone that only one file has is a difference, also if the rules are applied', () => {
+  expect(differences(null, { timezone: 'Europe/Berlin' }, null)).toEqual({
+    s2: expect.stringContaining('(timezone)'),
+  });
 });
 
 test('the order of receivers and the files of a host are no difference', () => {
@@ -86,7 +92,7 @@ test('a configuration without routes has the digests that release 1.1.0 computes
   const config = notifyConfigOf({
     receivers: [{ name: 'ops', type: 'webhook', url: 'https://example.com' }],
   });
-  expect(digestsOf(config)).toEqual({
+  expect(digestsOf(config, false)).toEqual({
     routes: '1fcf099c',
     templates: '44136fa3',
     outage: '777cf082',
