@@ -4,7 +4,7 @@ import type { ResultCause, UplinkDoubt } from '../schema/result-cause.ts';
 /** The line that the servers add to the output of the check. */
 export const uplinkLines: Readonly<Record<UplinkDoubt, string>> = {
   doubted: 'Other hosts outside fail too, so our own connection may be the cause.',
-  lost: 'Several networks are silent, so our own connection may be the cause. This time counts as unknown.',
+  lost: 'Several networks are silent, so our own connection may be the cause. The time counts as unknown until something outside answers.',
 };
 
 /** Returns the remark for a message about these failures, or '' if it applies to none. */
