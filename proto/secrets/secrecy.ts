@@ -53,6 +53,35 @@ const option = /^(?:-|--|-[a-zA-Z\d]|-[a-oq-zA-OQ-Z][a-zA-Z]{1,3}|--[a-z][a-z\d-
 const optionWithValue = /^-[a-oq-zA-OQ-Z](.+)$/;
 const filePath = /^\.{0,2}\/[\w./@:+*-]*$/;
 
+/**
+ * Where common programs take a password behind an option that does not say so. Each pattern is for an argument
+ * with the one before it, joined by a line break. With a space, `mysql -p shop` names a database.
+ */
+const passwordPlaces: ReadonlyArray<readonly [program: RegExp, place?: RegExp]> = [
+  [/^(?:mysql|mariadb)/, /\n-p(.+)/],
+  [/^(?:sshpass|mongo\w*|check_(?:mysql\w*|pgsql))$/, /(?:^-p\n|\n-p)(.+)/],
+  [/^(?:redis|valkey)-cli$/, /^-a\n(.+)/],
+  [/^ldap[a-z]+$/, /(?:^-w\n|\n-w)(.+)/],
+  [/^curl$/, /(?:^(?:-[a-zA-Z]*[uU]|--(?:proxy-)?user)\n|\n-[uU])[^:]*:(.+)/],
+  [/^check_(?:http|curl)$/, /^-[ab]\n[^:]*:(.+)/],
+  // After `sshpass`, their `-p` is a port.
+  [/^(?:ssh|scp|sftp)$/],
+];
+
+/**
+ * Returns the password in `args[at]`, if a program takes it at that place. The program may follow another one,
+ * such as `sudo` or `docker exec`.
+ */
+export function passwordAt(args: readonly string[], at: number): string | undefined {
+  const pair = `${args[at - 1]}\n${args[at]}`;
+  if (!passwordPlaces.some(([, place]) => place?.test(pair))) return undefined;
+  for (const arg of args.slice(0, at).reverse()) {
+    const known = passwordPlaces.find(([program]) => program.test(arg.slice(arg.lastIndexOf('/') + 1)));
+    if (known !== undefined) return known[1]?.exec(pair)?.[1];
+  }
+  return undefined;
+}
+
 /** Whether the name of a header, variable, option, field or setting says that its value is a secret. */
 export function isSecretName(name: string): boolean {
   const words = (name.match(/[A-Z]?[a-z]+|[A-Z]+(?![a-z])/g) ?? []).join(' ').toLowerCase();
@@ -112,6 +141,6 @@ function mayHoldPassword(text: string, place: Place): boolean {
 /** Returns each `name=value`, `name: value`, `<name>value` and `--name value` in a text of unknown form. */
 export function pairsIn(text: string): Array<[name: string, value: string]> {
   const pairs =
-    /(?<![\w-])(?=(-[\w-]+(?= )|[\w-]+(?=\\?["']? ?[=:>]))\\?["']? ?[=:>]? ?(?:\\?"([^"\\]*)|'([^']*)|((?:Basic |Bearer |Token )?[^\s"'&;,<]*)))/g;
+    /(?<![\w$-])(?=(-[\w-]+(?= )|[\w-]+(?=\\?["']? ?[=:>]))\\?["']? ?[=:>]? ?(?:\\?"([^"\\]*)|'([^']*)|((?:Basic |Bearer |Token )?[^\s"'&;,<]*)))/g;
   return Array.from(text.matchAll(pairs), (found) => [found[1]!, found[2] ?? found[3] ?? found[4]!]);
 }

@@ -7,7 +7,7 @@
  */
 import { isRecord } from '../encoding/type-guards.ts';
 import { tryParseJson } from '../parse/try-parse-json.ts';
-import { hidden, isSecretName, type Place, pairsIn, references, secrecyOf } from './secrecy.ts';
+import { hidden, isSecretName, type Place, pairsIn, passwordAt, references, secrecyOf } from './secrecy.ts';
 import { hasUnencodedPassword } from './unencoded-password.ts';
 
 /** Gets each secret that is found. A doubtful value is hidden too, but is not passed to this function. */
@@ -140,9 +140,11 @@ function hideInBody(text: string, onSecret?: OnSecret): string {
   return text.replaceAll(/[^&]+/g, (pair) => hidePair(pair, 'field', '', onSecret));
 }
 
-/** `previous` is the argument before. */
-function hideInArgument(text: string, previous: string, onSecret?: OnSecret): string {
-  const name = /^[\w-]+$/.test(previous) ? previous : '';
+/** `text` is the argument `args[at]`, and `args[0]` is the program. */
+function hideInArgument(text: string, args: readonly string[], at: number, onSecret?: OnSecret): string {
+  const password = passwordAt(args, at);
+  if (password !== undefined && hideValue(password, 'credential', '', onSecret) !== password) return hidden;
+  const name = at > 1 && /^[\w-]+$/.test(args[at - 1]!) ? args[at - 1]! : '';
   const [, option, value] = /^(--[a-z][\w-]*)=(.*)$/s.exec(text) ?? [];
   if (option !== undefined) return `${option}=${hideInValue(value!, 'argument', option, onSecret)}`;
   const [, header, content] = (!isSecretName(name) && /^([A-Z][A-Za-z-]*): (.*)$/s.exec(text)) || [];
@@ -172,10 +174,9 @@ export function hideInSetting(key: string, value: unknown, onSecret?: OnSecret):
     return mapValues(value, (item, own) => mapTexts(item, (text) => hideInValue(text, place, own, onSecret)));
   }
   if (!/^(?:script)?args$/.test(name) || !Array.isArray(value)) return value;
+  const args = value.map(String);
   return value.map((arg, at) =>
-    at === 0
-      ? arg
-      : mapTexts(arg, (text) => hideInArgument(text, at === 1 ? '' : String(value[at - 1]), onSecret)),
+    at === 0 ? arg : mapTexts(arg, (text) => hideInArgument(text, args, at, onSecret)),
   );
 }
 

@@ -93,6 +93,14 @@ const examples: object[] = [
   args('-c', '‹curl -H "Authorization: Token «swordfish»" shop›'),
   args('-p', '«Tr0ub4dor-and-3»', '-H', 'X-Api-Key: «word»', 'https://shop/hook/«swordfish»'),
   args('-c', '‹test -f /run/shop.pid›'),
+  args('-c', '‹echo "cannot read $PWD: permission denied"›'),
+  { args: ['/usr/bin/mysqldump', '‹-uroot›', '‹-p«swordfish»›', '-p', '‹shop›'] },
+  { args: ['sudo', '‹sshpass›', '‹-p›', '«1234»'] },
+  { args: ['curl', '-fsSu', '‹ann:«swordfish»›', '-u', '‹ann›'] },
+  { args: ['redis-cli', '-a', '«swordfish»', '-p', '6379'] },
+  { args: ['redis-cli', '-a', '${env:PW}'] },
+  { args: ['mkdir', '-p', '‹backups›'] },
+  { args: ['docker', '‹run›', '-u', '‹www:data›'] },
   args('-c', '‹mysql --password=«swordfish» --token "$TOKEN" && curl https://shop/«Zx9Qw8Er7Ty6»›'),
 
   env('PGUSER', 'shop'),
@@ -148,6 +156,11 @@ test.each([
   ["++ mysqldump '--password=sword & fish' --host db1", ['sword & fish']],
   ["+ export PIN='it'\\''s me'", ["it's me"]],
   ["+ curl -H 'Authorization: Bearer word' https://shop/de/impressum", ['word']],
+  [
+    "+ curl -u admin:Summer2024 https://shop\n+ mysqldump -uroot '-pWinter2024!' shop",
+    ['Summer2024', 'Winter2024!'],
+  ],
+  ['+ sshpass -p grapeade ssh -p 2222 db1', ['grapeade']],
   ['+ tar -czf shop-20270108.tgz /srv/shop\n+ echo token expired\n+ exit 1', []],
   ['password: authentication failed\nusage: dump --password PASSWORD', []],
 ])('the trace %j has the secrets %j', (output, secrets) => {
