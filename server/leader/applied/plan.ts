@@ -215,8 +215,10 @@ export function commandOf(
   { block, changes }: Pick<NotifyPlan, 'block' | 'changes'> = { block: null, changes: [] },
   ofStatusPage: NotifyPlan['changes'] = [],
 ): Definitions & Pick<StoreCommand, 'returned' | 'erase'> {
-  const returned = changed.flatMap(({ kind, definition: { name }, returned }) =>
-    returned ? { kind, name } : [],
+  const returned = changed.flatMap(({ kind, definition, returned }) =>
+    returned
+      ? { kind, name: definition.name, ...(kind === 'cron_jobs' && { graceMs: definition.graceMs }) }
+      : [],
   );
   const remove = removed.map(({ kind, name }) => ({ kind, name }));
   return {

@@ -123,7 +123,7 @@ export function withReturns(
     if (returned === undefined) return change;
     const { silences, maintenance } = unfinishedOf(returned.row, apply.wallMs);
     const restored = {
-      url: returned.row.run !== undefined,
+      url: returned.row.job !== undefined,
       hiddenValues: returned.usesHidden,
       silences: silences.length,
       maintenance: maintenance !== undefined,
@@ -138,7 +138,7 @@ export function returnWarnings(state: Readonly<State>, changed: Changed, wallMs:
     const row = returned ? undefined : state.pruned.get(prunedKey({ kind, name }));
     if (row === undefined) return [];
     const { silences, maintenance } = unfinishedOf(row, wallMs);
-    return row.run || maintenance || silences.length > 0 ? `${definitionKindNames[kind]} ${name}` : [];
+    return row.job || maintenance || silences.length > 0 ? `${definitionKindNames[kind]} ${name}` : [];
   });
   const returning = changed.flatMap(({ returned }) =>
     returned ? unfinishedOf(returned.row, wallMs).silences : [],

@@ -9,6 +9,7 @@ import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { boundedCheckId } from '../../../../proto/schema/bounded.ts';
 import { definitionKinds, prunedKeptDays } from '../../../../proto/schema/constants.ts';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
+import { resultCause } from '../../../../proto/schema/result-cause.ts';
 import { silence } from '../../../../proto/schema/rpc/silences.ts';
 import type { Change, ClockStep } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
@@ -18,8 +19,16 @@ import { afterClockStep } from './cron-commands.ts';
 import { type AppliedState, appliedRow, cronRun, editorMarks } from './state.ts';
 
 export const prunedKeptMs = prunedKeptDays * 24 * 3_600_000;
-/** There is room for all that a cluster can have at one time. `length` counts the JSON of the definitions. */
-export const prunedMax = { rows: 32_000, length: 8 * 1024 * 1024, silences: 2_000 } as const;
+/**
+ * There is room for all that a cluster can have at one time. `length` counts the JSON of the definitions, and
+ * `outputs` the length of the outputs of cron jobs.
+ */
+export const prunedMax = {
+  rows: 32_000,
+  length: 8 * 1024 * 1024,
+  outputs: 32 * 1024 * 1024,
+  silences: 2_000,
+} as const;
 
 /** The kind `notify` is that of the heartbeat. Its other keys, and those of `status_page`, hide nothing. */
 export const prunedName = z.object({
@@ -28,6 +37,14 @@ export const prunedName = z.object({
 });
 export type PrunedName = z.infer<typeof prunedName>;
 
+const prunedJob = z.object({
+  /** It has the secret of the URL. */
+  run: cronRun,
+  result: z.object({ status: z.string(), output: z.string(), resultCause: resultCause.exactOptional() }),
+  prunedWallMs: z.number(),
+});
+export type PrunedJob = Readonly<z.infer<typeof prunedJob>>;
+
 const prunedRow = prunedName.extend({
   /** The JSON of the definition. */
   source: z.string().refine((source) => isRecord(tryParseJson(source))),
@@ -35,8 +52,8 @@ const prunedRow = prunedName.extend({
   predatesSecrecy: appliedRow.shape.predatesSecrecy,
   /** Set if an editor has pruned the definition: the id of that token or login. */
   prunedBy: z.string().exactOptional(),
-  /** Set for a cron job. It has the secret of the URL. */
-  run: cronRun.exactOptional(),
+  /** Set for a cron job. */
+  job: prunedJob.exactOptional(),
   /** The silences and the planned maintenance that ended with the definition. */
   silences: z.array(silence).readonly(),
   /** Set if the node was in maintenance mode. */
@@ -80,11 +97,17 @@ export const prunedTable = defineTable({
  */
 export function stepPruned({ pruned }: PrunedState, step: ClockStep): void {
   for (const [key, row] of pruned) {
-    const { run, silences, maintenance } = row;
+    const { job, silences, maintenance } = row;
     const endWallMs = maintenance?.endWallMs;
     pruned.set(key, {
       ...row,
-      ...(run && { run: afterClockStep(run, step.stepOf) }),
+      ...(job && {
+        job: {
+          ...job,
+          run: afterClockStep(job.run, step.stepOf),
+          prunedWallMs: job.prunedWallMs + step.stepOf(job.prunedWallMs),
+        },
+      }),
       silences: silences.map((each) => silenceAfterClockStep(each, step)),
       ...(maintenance &&
         endWallMs && { maintenance: { ...maintenance, endWallMs: endWallMs + step.stepOf(endWallMs) } }),
@@ -129,11 +152,17 @@ export function keepWithinLimits({ pruned }: PrunedState): void {
   const mostImportantFirst = [...pruned.values()].sort(
     (a, b) => ofEditor(a) - ofEditor(b) || b.untilClusterMs - a.untilClusterMs,
   );
-  let [length, silences] = [0, 0];
+  let [length, outputs, silences] = [0, 0, 0];
   for (const [at, row] of mostImportantFirst.entries()) {
     length += row.source.length;
+    outputs += row.job?.result.output.length ?? 0;
     silences += row.silences.length;
-    if (at >= prunedMax.rows || length > prunedMax.length || silences > prunedMax.silences)
+    if (
+      at >= prunedMax.rows ||
+      length > prunedMax.length ||
+      outputs > prunedMax.outputs ||
+      silences > prunedMax.silences
+    )
       pruned.delete(prunedKey(row));
   }
 }

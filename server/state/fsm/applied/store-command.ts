@@ -12,7 +12,7 @@ import type { EnrollmentState } from '../enrollment/state.ts';
 import type { ApplyResult } from '../outcome.ts';
 import { namesFleetCheck, orphansOfNode } from '../silences/removed.ts';
 import { putSilenceBack, type SilencesState } from '../silences/table.ts';
-import { commandList } from '../table.ts';
+import { commandList, count } from '../table.ts';
 import {
   applyDefinitions,
   applyMaintenance,
@@ -20,7 +20,7 @@ import {
   type Named,
   storeBody,
 } from './commands.ts';
-import { resumed } from './cron-commands.ts';
+import { type JobChange, prunedJobOf, putJobBack } from './pruned-job.ts';
 import {
   destinationsIn,
   keepWithinLimits,
@@ -31,16 +31,17 @@ import {
   prunedName,
   unfinishedOf,
 } from './pruned-table.ts';
-import { setCronRun } from './state.ts';
 
-type StoreChange = Change<MaintenanceState & EnrollmentState & SilencesState & PrunedState>;
+type StoreChange = Change<
+  MaintenanceState & EnrollmentState & SilencesState & PrunedState & JobChange['state']
+>;
 type Leaving = Omit<PrunedRow, 'silences' | 'untilClusterMs'>;
 
 export const storeCommandBody = storeBody.extend({
   /** Set if what this command removes is kept. Without it, the removal is final. */
   prune: z.object({ prunedBy: z.string().max(64).exactOptional() }).exactOptional(),
-  /** The definitions in `put` that get back what was pruned with them. */
-  returned: commandList(prunedName).exactOptional(),
+  /** The definitions in `put` that get back what was pruned with them. A cron job has its `graceMs`. */
+  returned: commandList(prunedName.extend({ graceMs: count.exactOptional() })).exactOptional(),
   /** The pruned definitions that `rollcall remove` erases. */
   erase: commandList(prunedName).exactOptional(),
 });
@@ -58,7 +59,10 @@ export function applyStore(change: StoreChange, body: StoreCommand): ApplyResult
   const leaving = prune
     ? [...body.remove.flatMap((each) => rowOf(change, each)), ...lostFrom(change, body)]
     : [];
-  const returning = returned.flatMap((each) => state.pruned.get(prunedKey(each)) ?? []);
+  const returning = returned.flatMap(({ graceMs = 0, ...named }) => {
+    const row = state.pruned.get(prunedKey(named));
+    return row ? { row, graceMs } : [];
+  });
   const silencesBefore = [...state.silences.values()];
   const result = applyDefinitions(change, body);
   if ('error' in result) return result;
@@ -70,14 +74,15 @@ export function applyStore(change: StoreChange, body: StoreCommand): ApplyResult
   for (const row of leaving)
     state.pruned.set(prunedKey(row), { ...row, ...prune, silences: silencesOf(row, ended), untilClusterMs });
   for (const each of erase) state.pruned.delete(prunedKey(each));
-  for (const row of returning) giveBack(change, row);
+  for (const { row, graceMs } of returning) giveBack(change, row, graceMs);
   keepWithinLimits(state);
   change.markChanged('pruned');
   return result;
 }
 
 /** Returns what must be kept of a stored definition, or nothing if it is not stored. */
-function rowOf({ state, catalog }: StoreChange, { kind, name }: Named): Leaving[] {
+function rowOf(change: StoreChange, { kind, name }: Named): Leaving[] {
+  const { state, catalog } = change;
   const stored = state.applied[kind].get(name);
   if (stored === undefined) return [];
   const { source, isRestricted, creator, predatesSecrecy } = stored;
@@ -88,7 +93,11 @@ function rowOf({ state, catalog }: StoreChange, { kind, name }: Named): Leaving[
   const reason = catalog.check(name, nodeMaintenance)?.notes;
   const endWallMs = maintenanceEndWallMs(state.maintenanceLimits.get(name), nodeMaintenance);
   return [
-    { ...row, ...(run && { run }), ...(reason !== undefined && { maintenance: { reason, endWallMs } }) },
+    {
+      ...row,
+      ...(run && { job: prunedJobOf(change, run) }),
+      ...(reason !== undefined && { maintenance: { reason, endWallMs } }),
+    },
   ];
 }
 
@@ -106,9 +115,9 @@ function silencesOf({ kind, name }: Leaving, ended: readonly Silence[]): Silence
   );
 }
 
-function giveBack(change: StoreChange, row: PrunedRow): void {
+function giveBack(change: StoreChange, row: PrunedRow, graceMs: number): void {
   const { state, wallMs } = change;
-  const { kind, name, run, predatesSecrecy } = row;
+  const { kind, name, job, predatesSecrecy } = row;
   // An unchanged definition runs again on the remote hosts that had it.
   if (predatesSecrecy && (kind === 'fleet_checks' || kind === 'targets')) {
     const stored = state.applied[kind].get(name);
@@ -121,7 +130,5 @@ function giveBack(change: StoreChange, row: PrunedRow): void {
     const durationMs = endWallMs === null ? undefined : endWallMs - wallMs;
     applyMaintenance(change, { node: name, enable: true, reason, durationMs });
   }
-  // The job could not report while it was pruned, so no run of that time is expected.
-  if (run !== undefined && kind === 'cron_jobs')
-    setCronRun(state, name, { ...resumed(run, wallMs), name, ...(run.isPaused && { isPaused: true }) });
+  if (job !== undefined) putJobBack(change, job, graceMs);
 }

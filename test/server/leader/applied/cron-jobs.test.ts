@@ -2,9 +2,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import { parseCron } from '../../../../proto/time/cron.ts';
-import { monitorCronJobs, pingCommand } from '../../../../server/leader/applied/cron-jobs.ts';
+import { cronJobStatus, monitorCronJobs, pingCommand } from '../../../../server/leader/applied/cron-jobs.ts';
 import { effectsOf } from '../../../../server/leader/applied/effects.ts';
-import { planApply } from '../../../../server/leader/applied/plan.ts';
+import { commandOf, planApply } from '../../../../server/leader/applied/plan.ts';
 import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 import { cronReport } from './cron-report.ts';
@@ -53,7 +53,20 @@ async function started(job: object = {}) {
   const pause = (ms: number) => {
     pausedMs += ms;
   };
-  return { at, commit, define, secret, changes, pause, virtual, harness };
+  /** Prunes the job at `from`, and applies it again at `until`. */
+  const pruneFor = async (from: string, until: string) => {
+    const applyWithPrune = (cron_jobs: object[]) => {
+      const plan = runAtOnce(planApply(state(), sourcesOf({ cron_jobs }), true));
+      commit({ kind: 'definitions.store', ...commandOf(plan, { by: '', token: '' }, 'dc1'), prune: {} });
+    };
+    await at(from);
+    const { source } = state().applied.cron_jobs.get('backup')!;
+    applyWithPrune([]);
+    wallMs = Date.parse(`2026-11-${until.replace(' ', 'T')}Z`);
+    applyWithPrune([JSON.parse(source)]);
+    return at(until);
+  };
+  return { at, commit, define, secret, changes, pause, pruneFor, virtual, harness };
 }
 
 test('a job that has never run is critical when its first grace time ends, in its time zone', async () => {
@@ -229,6 +242,63 @@ test('a leader that was paused waits for kept reports before it marks a job as l
   await virtual.settleFor(30_000);
   expect(await at('23 04:00:30')).toMatch(/^critical/);
 });
+
+const hourly = { every: '1h' };
+const [succeeded, failed, late] = [
+  /^passing The job succ/,
+  /^critical .* code 3/,
+  /^critical The job was due/,
+];
+
+// The job reports at 12:30 on the 22nd. It is then due at 03:00 or at 13:30, and has an hour of grace.
+test.each<[string, object, 0 | 3, from: string, until: string, RegExp, deadline: string]>([
+  ['between two runs', {}, 0, '22 13:00', '22 20:00', succeeded, '23T04:00'],
+  ['within its interval', hourly, 0, '22 13:00', '22 13:20', succeeded, '22T14:30'],
+  ['after a failure', {}, 3, '22 13:00', '22 13:05', failed, '23T04:00'],
+  ['for days after a failure', {}, 3, '22 13:00', '25 13:00', failed, '26T04:00'],
+  ['when it was late', {}, 0, '23 05:00', '25 13:00', late, '23T04:00'],
+  ['when its interval was over', hourly, 0, '22 15:00', '22 15:05', late, '22T14:30'],
+  ['for a part of its grace time', {}, 0, '23 03:30', '23 03:35', succeeded, '23T04:00'],
+  ['when a run became due', {}, 0, '23 02:55', '23 03:05', /^pending$/, '24T04:00'],
+  ['when its deadline passed', {}, 0, '23 03:30', '23 04:30', /^pending$/, '24T04:00'],
+  ['for several intervals', hourly, 0, '22 13:00', '22 18:10', /^pending$/, '22T20:10'],
+])('a job that was pruned %s', async (_, job, exitCode, from, until, result, deadline) => {
+  const { at, pruneFor, harness } = await started(job);
+  await at('22 12:30:00', exitCode);
+  expect(await pruneFor(`${from}:00`, `${until}:00`)).toMatch(result);
+  const { state } = harness.fsm;
+  const { LastRun, LateAfter } = cronJobStatus(state, state.cronRuns.get('backup')!);
+  expect([LastRun.slice(8, 16), LateAfter.slice(8, 16)]).toEqual(['22T12:30', deadline]);
+  expect(await at(`${deadline.replace('T', ' ')}:59`)).toMatch(/^critical/);
+});
+
+test('a run that was in progress may have ended while its job was pruned', async () => {
+  const { at, pruneFor } = await started();
+  await at('23 03:00:00', 'start');
+  await pruneFor('23 03:10:00', '23 03:20:00');
+  expect(await at('24 03:59:59')).toBe('pending');
+  expect(await at('24 04:00:00')).toMatch(late);
+});
+
+test.each(['23 04:30:00', '23 06:00:00'])(
+  'a run that a maintenance has excused stays excused after a prune at %s',
+  async (from) => {
+    const { at, commit, pruneFor } = await started();
+    commit({
+      kind: 'fleet.maintenance',
+      node: 'backup',
+      reason: '',
+      enable: true,
+      durationMs: 17 * 3_600_000,
+    });
+    if (from > '23 05') {
+      await at('23 05:00:01');
+      commit({ kind: 'maintenance.expire' });
+    }
+    await pruneFor(from, '23 06:10:00');
+    expect(await at('24 03:59:59')).toBe('pending');
+  },
+);
 
 test('apply warns about an expression that cron reads in another way', () => {
   const { state } = new FsmHarness().fsm;
