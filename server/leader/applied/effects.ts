@@ -18,6 +18,7 @@ import { isSelected, mayCheckTarget } from '../../state/fsm/applied-selection.ts
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { requirementsKey } from '../targets/assign.ts';
+import { movedJobText } from './job-zone.ts';
 import { onlyHostOf } from './local-targets.ts';
 import { needsOf, type Obstacle, obstacleFinder } from './obstacles.ts';
 import type { Plan } from './plan.ts';
@@ -89,7 +90,9 @@ export function* effectsOf(
   // of targets usually have the same requirements, and would otherwise each get the same warning.
   const targets = new Map<string, [first: Target, names: string[]]>();
   for (const { kind, definition, addedHost, keptZone } of plan.given) {
-    if (keptZone) warnings.push(`${kind} ${definition.name}: ${keptZoneText(keptZone)}`);
+    const zoneText =
+      (kind === 'cron_jobs' && movedJobText(state, definition)) || (keptZone && keptZoneText(keptZone));
+    if (zoneText) warnings.push(`${kind} ${definition.name}: ${zoneText}`);
     if (kind === 'fleet_checks') {
       const hosts = hostsOf(definition);
       warnings.push(...definitionWarnings(state, definition, hosts));

@@ -22,7 +22,7 @@ const hourMs = 3_600_000;
 
 /** Returns the zone in which the runs of a job are expected. */
 export function jobZone({ timezone, isInClusterZone }: CronSchedule, { timezone: shown }: CronRun): string {
-  // The previous release has also moved jobs whose definition has a zone. The upgrade must not move them again.
+  // Until the upgrade is finalized, a run also moves a job whose definition has a zone.
   const stored = shown?.insteadOf === timezone ? shown.name : timezone;
   const written = isInClusterZone ? undefined : stored;
   return zoneOf('cron job', { written, ofHost: () => shown?.name, ofCluster: timezone });
@@ -69,8 +69,6 @@ export function zoneShownBy(
     const fitting = [reported, defined].find((each) => each && each !== known && isDueIn(each, withinMs));
     if (fitting) return result(fitting);
   }
-  // A move away from an earlier zone of the definition would hold again if somebody wrote that zone once more.
-  if (!isInClusterZone && run.timezone?.insteadOf && run.timezone.insteadOf !== defined) return result(known);
   if (!isInClusterZone || run.timezone !== undefined) return undefined;
   // The host has the zone of the cluster today, and will keep it when the cluster gets another one. A run shows
   // that by its time only if the job is not due in every hour.
@@ -78,6 +76,15 @@ export function zoneShownBy(
   const isOnTime =
     dueWallMs <= wallMs + earlyMsMax && nextIn(known, dueWallMs + hourMs - 1_000) > dueWallMs + hourMs;
   return reported === known || isOnTime ? result(known) : undefined;
+}
+
+/** Returns the warning for a job that is not expected in the zone that its definition has. */
+export function movedJobText({ cronRuns }: Readonly<State>, { name, schedule }: CronJob): string | undefined {
+  const run = cronRuns.get(name);
+  if (run === undefined || 'everyMs' in schedule || schedule.isInClusterZone) return undefined;
+  const zone = jobZone(schedule, run);
+  if (zone === schedule.timezone) return undefined;
+  return `is expected in the time zone ${zone}, which one of its runs has reported, and not in ${schedule.timezone}. If that is wrong, finalize the upgrade, and then apply the job with the \`timezone\` that you mean`;
 }
 
 /** Returns the JSON of a definition for an export. In it, a written zone is the one in which the job is expected. */

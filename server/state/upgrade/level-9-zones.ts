@@ -1,10 +1,10 @@
 /**
  * The part of the step to level 9 that lets a time without a zone follow the cluster. Release 2.0 adds the zone
- * of the cluster to each time that it stores, and reads an older time without a zone as UTC. All of these times
- * stay where they are.
+ * of the cluster to each time that it stores, and reads an older time without a zone as UTC. It also lets a
+ * run move a cron job away from its stored zone. All of these times stay where they are.
  */
 import { definitionKinds } from '../../../proto/schema/constants.ts';
-import { storedPage } from '../fsm/applied/state.ts';
+import { type AppliedState, storedPage } from '../fsm/applied/state.ts';
 import {
   fieldOf,
   keptZoneKey,
@@ -18,6 +18,7 @@ import { type StepPart, was } from './step.ts';
 export const zones: StepPart = {
   formerRules: [was(storesUnwrittenZones, () => false)],
   migrate(state) {
+    writeMovedZones(state);
     const kept = new Set<string>();
     const keep = (owner: string, entry: unknown) => {
       if (timeOf(entry) === '') return entry;
@@ -41,3 +42,20 @@ export const zones: StepPart = {
     state.keptZones = kept;
   },
 };
+
+/**
+ * Writes the zone in which a moved job is expected into its definition. A file with another zone then differs
+ * from it, and applying that file moves the job.
+ */
+function writeMovedZones({ applied, cronRuns }: AppliedState): void {
+  for (const [name, run] of cronRuns) {
+    if (run.timezone === undefined) continue;
+    const row = applied.cron_jobs.get(name)!;
+    const job: object = JSON.parse(row.source);
+    if (timeOf(job) !== '' && run.timezone.insteadOf === (writtenZoneOf(job) ?? 'UTC')) {
+      const source = JSON.stringify({ ...job, [fieldOf(job, 'timezone')[0]]: run.timezone.name });
+      applied.cron_jobs.set(name, { ...row, source });
+    }
+    cronRuns.set(name, { ...run, timezone: { ...run.timezone, insteadOf: '' } });
+  }
+}

@@ -187,22 +187,57 @@ test('the next run is computed in the zone that a run shows, and anew when the j
   expect(jobs.map(({ status }) => status().NextRun.slice(8, 16))).toEqual(['23T08:00', '']);
 });
 
-test('a job that 2.0 has moved stays there, until a run is on time by its definition', () => {
+/** A job that a run in New York has moved before the upgrade. */
+function movedJob(more: object) {
   const harness = new FsmHarness(commandLevels.previous);
-  const { run, zone } = jobIn(harness);
+  const moved = jobIn(harness, more);
+  moved.run(`14:00 ${newYork}`);
   const { state } = harness.fsm;
-  const zones = () => [
-    zone(),
-    JSON.parse(exportedSource(state, state.applied.cron_jobs.get('backup')!)).timezone,
-  ];
-  run(`14:00 ${newYork}`);
+  const dryRun = (definition: object, zone = berlin) => {
+    const sources = sourcesOf({ cron_jobs: [definition] });
+    const plan = finish(planApply(state, sources, false, null, false, undefined, zone));
+    const { changes, warnings } = finish(effectsOf(state, plan));
+    const zones = changes.flatMap(({ before, after }) =>
+      [before, after].map((each) => JSON.parse(each!).timezone),
+    );
+    return { zones, warnings };
+  };
+  const exported = () => JSON.parse(exportedSource(state, state.applied.cron_jobs.get('backup')!));
+  return { ...moved, harness, dryRun, exported };
+}
+
+test.each([written, {}])('a job with %j that 2.0 has moved stays there, until a zone is applied', (more) => {
+  const { harness, run, zone, status, dryRun, exported } = movedJob(more);
+  const before = status();
   finalize(harness);
-  expect(apply(harness, { cron_jobs: [job] }, berlin).changed).toBe(0);
-  run(`18:00 ${tokyo}`);
-  expect(zones()).toEqual([newYork, newYork]);
-  run(`02:00 ${berlin}`);
+  expect(status()).toEqual(before);
+  expect(exported().timezone).toBe(newYork);
+  expect(dryRun(exported())).toEqual({ zones: [], warnings: [] });
+  const warnings = [expect.stringContaining(`keeps the time zone ${newYork}`)];
+  expect(dryRun(job, tokyo)).toEqual({ zones: [], warnings });
+  apply(harness, { cron_jobs: [{ ...job, grace: '2h' }] }, berlin);
+  for (const each of [`18:00 ${tokyo}`, `02:00 ${berlin}`]) run(each);
+  expect(zone()).toBe(newYork);
+  expect(dryRun({ ...job, ...written })).toEqual({ zones: [newYork, berlin], warnings: [] });
+  harness.wallMs += 3_600_000;
+  apply(harness, { cron_jobs: [{ ...job, ...written }] }, berlin);
+  expect([zone(), status().NextRun]).toEqual([berlin, '']);
   run(`08:00 ${newYork}`);
-  expect(zones()).toEqual([berlin, berlin]);
+  expect([zone(), status().NextRun.slice(11, 16)]).toEqual([berlin, '02:00']);
+});
+
+test('a job that 2.0 has moved keeps the zone of its host when its time is changed', () => {
+  const { harness, zone } = movedJob({});
+  finalize(harness);
+  apply(harness, { cron_jobs: [{ ...job, cron: '30 3 * * *' }] }, berlin);
+  expect(zone()).toBe(newYork);
+});
+
+test.each([written, {}])('before the finalization, apply names the zone of a moved job with %j', (more) => {
+  const { dryRun, exported } = movedJob(more);
+  const warnings = [expect.stringContaining(`is expected in the time zone ${newYork}`)];
+  expect(dryRun({ ...job, ...more }, tokyo)).toEqual({ zones: [], warnings });
+  expect(exported().timezone).toBe(newYork);
 });
 
 test('a move by 2.0 does not come back when its zone is written again later', () => {
