@@ -189,6 +189,7 @@ function fill(key: string, given: unknown, stored: unknown, mayReadSecrets: bool
   const fillItem = (item: unknown, masked: unknown, shown: unknown, secret: unknown): unknown => {
     if (!hasHidden(item)) return item;
     if (covers(item, shown) || (mayReadSecrets && covers(item, secret))) return secret;
+    if (folded(key) === 'http' && typeof item === 'string') return fillUrl(key, item, String(secret));
     const inner = (each: unknown, at: string | number) =>
       fillItem(each, Object(masked)[at], Object(shown)[at], Object(secret)[at]);
     if (Array.isArray(item) && Array.isArray(shown) && Array.isArray(masked)) {
@@ -207,6 +208,27 @@ function fill(key: string, given: unknown, stored: unknown, mayReadSecrets: bool
     return entries.some(([, each]) => each === undefined) ? undefined : Object.fromEntries(entries);
   };
   return fillItem(given, hideInSetting(key, given), hideInSetting(key, stored), stored);
+}
+
+/**
+ * Fills a URL that has changed. Like a header, a parameter keeps its value under the same name. A hidden part of
+ * the path has no name, so it needs the same path.
+ */
+function fillUrl(key: string, given: string, stored: string): string | undefined {
+  const partsOf = (url: unknown) => String(url).split(/(?=[?&#])/);
+  const [parts, secrets, shown] = [partsOf(given), partsOf(stored), partsOf(hideInSetting(key, stored))];
+  if (secrets.length !== shown.length) return undefined;
+  // A parameter may get another place, and so another separator.
+  const bare = (part: string) => part.replace(/^[?&]/, '&');
+  const filled = parts.map((part) => {
+    if (!hasHidden(part)) return part;
+    const [secret, ...others] = secrets.filter((_, at) => bare(shown[at]!) === bare(part));
+    return secret === undefined || others.length > 0 ? undefined : part[0] + secret.slice(1);
+  });
+  if (filled.includes(undefined)) return undefined;
+  const url = filled.join('');
+  const next = partsOf(hideInSetting(key, url));
+  return parts.every((part, at) => !hasHidden(part) || next[at] === part) ? url : undefined;
 }
 
 function isSameCheck(stored: unknown, given: unknown): boolean {

@@ -118,7 +118,25 @@ test.each([
   expect(JSON.parse(row().source).checks).toMatchObject([{ ...stored, interval: '5m' }]);
 });
 
+const generated = 'Zx9Qw8Er7Ty6Zx9Qw8Er7Ty6';
+
 test.each([
+  ['orders?pin=4711', 'invoices?pin=(hidden)', 'invoices?pin=4711'],
+  ['orders?page=1&pin=4711', 'orders?pin=(hidden)&page=2', 'orders?pin=4711&page=2'],
+  [`x/${generated}?page=1`, 'x/(hidden)?page=2', `x/${generated}?page=2`],
+])('with %s stored, an operator who applies %s gets %s, and an editor is refused', (stored, given, kept) => {
+  const { apply, row } = clusterWith(shop({ http: http + stored }));
+  const changed = [shop({ http: http + given })];
+  expect(() => apply('eve', changed)).toThrow('needs its secret again');
+  apply(null, changed);
+  expect(JSON.parse(row().source).checks).toMatchObject([{ http: http + kept }]);
+});
+
+test.each([
+  [{ http: `${http}a?pin=4711` }, { http: 'https://other.example/a?pin=(hidden)' }],
+  [{ http: `${http}a?pin=4711` }, { http: `${http}a?page=(hidden)` }],
+  [{ http: `${http}a?pin=4711&pin=4712` }, { http: `${http}b?pin=(hidden)` }],
+  [{ http: `${http}x/${generated}` }, { http: `${http}y/(hidden)` }],
   [{ http: `${http}de/impressum` }, { http: `${http}(hidden)` }],
   [{ http: `${http}de/impressum` }, { http: `${http}en/(hidden)` }],
   [procs('-w', '2000'), procs('-c', '(hidden)')],
