@@ -80,6 +80,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'delay-understated',
     bug: 'a late message counts its delay from a later message',
+    test: 'test/server/notify/deliver/late-delivery.test.ts',
     file: 'server/notify/deliver/deliveries.ts',
     from: 'createdWallMs: earliest(',
     to: 'createdWallMs: now.wallMs - 60_000 || earliest(',

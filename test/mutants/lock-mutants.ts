@@ -114,7 +114,7 @@ export const lockMutants: readonly Mutant[] = [
   {
     name: 'lock-delay-lost-with-leader',
     bug: 'a new leader forgets the lock delays',
-    locks: 'one holder',
+    locks: 'lock delay',
     file: 'server/state/fsm/kv/state.ts',
     from: 'return term === now.term && endClusterMs <= now.clusterMs;',
     to: 'return term !== 0 && (term !== now.term || endClusterMs <= now.clusterMs);',

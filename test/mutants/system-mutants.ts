@@ -5,7 +5,7 @@ export const systemMutants: readonly Mutant[] = [
   {
     name: 'no-sync-after-connect',
     bug: 'an agent does not compare its checks with the catalog soon after it connects to a server',
-    faults: ['stopHost', 'startHost'],
+    test: 'test/agent/link/journal/anti-entropy.test.ts',
     file: 'agent/link/journal/anti-entropy.ts',
     from: '    if (!isMove) this.#compareIn(this.#ports.random.unit() * reconnectSpreadMs);\n',
     to: '',
