@@ -9,7 +9,7 @@ import { CoreHarness } from '../decider-harness.ts';
 import { compareOnHistory } from './comparison.ts';
 
 test('a pass over what has changed gives the same result as a pass over everything', () => {
-  const seeds = [...Array(Number(process.env.ROLLCALL_RECONCILE_SEEDS ?? 8)).keys()];
+  const seeds = [...Array(Number(process.env.ROLLCALL_RECONCILE_SEEDS ?? 16)).keys()];
   const kinds = seeds.flatMap((seed) => [...compareOnHistory(seed)]);
   expect(kinds).toEqual(
     expect.arrayContaining(['firing', 'outage', 'acknowledged', 'flapping', 'partly_resolved', 'resolved']),
