@@ -53,7 +53,7 @@ const operations = [...routeOperations, ...commandOperations, ...scenarioOperati
   .filter(({ name }) => new RegExp(values.only).test(name))
   .sort((a, b) => isLate(a) - isLate(b));
 
-const previous = extractPreviousRelease();
+const previous = products.includes('previous') ? extractPreviousRelease() : '';
 const probe = withoutTypes(new URL('probe.ts', import.meta.url));
 const withProbe = (script: string) => script.replace(/^(exec \S+)/m, `$1 --import ${probe}`);
 
