@@ -18,12 +18,12 @@ import {
 import type { Subject } from '../../notify/decide/routing/route-match.ts';
 import { recipientsOf, routesToNobody } from '../../notify/decide/routing/routing.ts';
 import { receiverHint } from '../../notify/deliver/sample.ts';
-import { destinationOf } from '../../notify/records/renamed-receivers.ts';
 import { agentNodes } from '../../state/fsm/applied/definitions.ts';
 import { type AppliedRow, cronCheckId } from '../../state/fsm/applied/state.ts';
 import { isSelected } from '../../state/fsm/applied-selection.ts';
 import { declared } from '../../state/fsm/causes/declared.ts';
 import { member } from '../../state/fsm/causes/member.ts';
+import { destinationOf } from '../../state/fsm/notify/destination.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import { problemSubjectOf } from '../../state/fsm/problems/subject.ts';
 import { withSite } from '../../state/fsm/site-members.ts';

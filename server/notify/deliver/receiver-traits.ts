@@ -1,8 +1,8 @@
 /** Says how the types of receivers differ for the decision when to notify. */
 
 import { isForPeople, type ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
+import { destinationOf } from '../../state/fsm/notify/destination.ts';
 import type { Receiver, ReceiverTraits } from '../notification.ts';
-import { destinationOf } from '../records/renamed-receivers.ts';
 
 /** To spare people a flood of messages, this many queued notifications are combined into one summary. */
 const waitingForPeopleMax = 50;

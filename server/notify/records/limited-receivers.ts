@@ -5,10 +5,10 @@
  */
 import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import { restReceivers } from '../../../proto/schema/notify/routes.ts';
+import { destinationOf } from '../../state/fsm/notify/destination.ts';
 import { recordsOf } from '../../state/fsm/notify/table.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { ReceiverRecord } from './records.ts';
-import { destinationOf } from './renamed-receivers.ts';
 
 /** Returns the receivers to which `config` gives the rest, and that must not get it. */
 export function stillLimited({ notify }: Readonly<State>, config: NotifyConfig): string[] {

@@ -4,8 +4,6 @@
  * a removed one gets nothing of them.
  */
 
-import { createHash } from 'node:crypto';
-import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import {
   entriesOf,
   type Incident,
@@ -15,16 +13,6 @@ import {
 } from '../../state/fsm/notify/table.ts';
 import type { ReceiverTraits } from '../notification.ts';
 import type { FailedNotification, QueuedNotification, ReceiverRecord, RecordChanges } from './records.ts';
-
-const destinationKeys = ['type', 'url', 'urls', 'routing_key', 'channel', 'chat_id', 'to', 'args'];
-
-/**
- * Returns a short hash of the receiver's destination, such as its URL or channel. The destination is hashed
- * because the result is stored in snapshots, and URLs can contain secrets.
- */
-export function destinationOf(config: ReceiverConfig): string {
-  return createHash('sha256').update(JSON.stringify(config, destinationKeys)).digest('hex').slice(0, 8);
-}
 
 /**
  * Returns a copy of the saved notification state in which the data of each renamed receiver is moved to the

@@ -13,10 +13,10 @@ import type { ReconcileInput } from '../../../../server/notify/decide/reconcile/
 import { notificationsOf } from '../../../../server/notify/decide/withheld.ts';
 import type { DeliveryResult, Notification, ReceiverTraits } from '../../../../server/notify/notification.ts';
 import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
-import { destinationOf } from '../../../../server/notify/records/renamed-receivers.ts';
 import { notificationOf } from '../../../../server/notify/word/render.ts';
 import { commandBytesMax } from '../../../../server/raft/consensus/proposal-queue.ts';
 import type { CommandBody } from '../../../../server/state/fsm/command.ts';
+import { destinationOf } from '../../../../server/state/fsm/notify/destination.ts';
 import { dueCommand } from '../../../../server/state/fsm/problems/deadlines.ts';
 import { listProblems } from '../../../../server/state/fsm/problems/list.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
