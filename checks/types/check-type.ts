@@ -7,6 +7,7 @@ import type { CheckMemory } from '../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
 import type { CheckCause } from '../../proto/schema/check-cause.ts';
 import type { CheckSpec, CheckTypeName } from '../../proto/schema/definitions.ts';
+import type { PhaseTimes } from '../../proto/schema/http-phases.ts';
 import type { KubernetesNode } from '../../proto/schema/kubernetes-nodes.ts';
 import type { Redact } from '../../proto/secrets/redact.ts';
 import type { RunClass } from '../concurrency-limiter.ts';
@@ -55,6 +56,8 @@ export interface CheckResult {
   readonly metrics?: readonly Metric[];
   /** When the certificate of an https server expires, in Unix milliseconds. */
   readonly certificateEndWallMs?: number | undefined;
+  /** For an `http` check. They are not in `metrics`, of which the agent keeps a day for charts. */
+  readonly phasesMs?: PhaseTimes;
   /** More facts about the run, such as exit code, signal and times. */
   readonly details?: Readonly<Record<string, string | number | boolean | null>>;
   /**

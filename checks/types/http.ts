@@ -14,6 +14,7 @@ import {
 import type { Clock } from '../../proto/runtime/host.ts';
 import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
+import type { PhaseTimes } from '../../proto/schema/http-phases.ts';
 import type { Redact } from '../../proto/secrets/redact.ts';
 import { hasSecret, hideInCheck, hideInUrl } from '../../proto/secrets/shown.ts';
 import { firstBytes } from '../output-buffer.ts';
@@ -32,6 +33,7 @@ import {
 } from './http-assertion.ts';
 import { bodyText } from './http-text.ts';
 import { networkFailure } from './network-failure.ts';
+import { PhaseTimer } from './phase-timer.ts';
 import { mayBeLoginPage, withheldText } from './withheld-credentials.ts';
 
 /** Maximum number of redirects to follow, as in Go. */
@@ -77,6 +79,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
       // Servers refuse a method in lower case.
       const method = spec.method.toUpperCase();
       const route: Route = { redirect: '', proxy: '', withheld: [], isTrusted: false };
+      const phases = new PhaseTimer(clock);
       try {
         const response = await http.request({
           method,
@@ -100,6 +103,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           onProxy: (proxy) => {
             route.proxy = proxy;
           },
+          onPhase: (phase) => phases.begin(phase),
           tls: spec.tls,
           proxy: spec.proxy,
           nameServer: spec.nameServer,
@@ -107,7 +111,15 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           signal,
         });
         answered.add(spec);
-        return resultOf(spec, response, clock.nowMs() - startedAtMs, clock.wallMs(), context, route);
+        return resultOf(
+          spec,
+          response,
+          clock.nowMs() - startedAtMs,
+          clock.wallMs(),
+          context,
+          route,
+          phases.end(),
+        );
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
         // Go's format: Get "http://…": reason
@@ -117,11 +129,12 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
         const note = error.code === 'BAD_LOCATION' ? '' : withheldText(route);
         const end = `${/^proxy/.test(error.message) ? '' : proxyText(route)}${redirect && `\nRedirected to ${redirect}`}${note && `\n${note}`}`;
         const needsAdvice = redirect === '' && !answered.has(spec);
-        return networkFailure(
+        const failure = networkFailure(
           error,
           (message) =>
             `${verb} "${hideInUrl(spec.url)}": ${explain(spec, error, needsAdvice) ?? message}${end}`,
         );
+        return { ...failure, phasesMs: phases.end() };
       }
     },
   };
@@ -207,6 +220,7 @@ function resultOf(
   wallMs: number,
   { outputBytesMax, redact = (text) => text }: RunContext,
   route: Route,
+  phasesMs: PhaseTimes,
 ): CheckResult {
   const { method, url, assertion, watchesCertificates, allowsIncompleteBody } = spec;
   const { status, statusText, bodyError } = response;
@@ -238,7 +252,7 @@ function resultOf(
   const lines = [
     ...failures.map((failure) => redact(failure.text, /….*/g)),
     ...(route.withheld.length > 0 ? [withheldText(route)] : []),
-    `HTTP ${method.toUpperCase()} ${hideInUrl(url)}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
+    `HTTP ${method.toUpperCase()} ${shownUrls.getOrInsertComputed(spec, () => hideInUrl(url))}: ${status} ${statusText || nodeHttp.STATUS_CODES[status] || ''}${end} Output: ${body}`,
     ...(bodyError && !failsByBody ? [`The body is incomplete: ${bodyError.message}`] : []),
   ];
   const isWarning = failures.length > 0 || mayBeLoginPage(route, assertion);
@@ -252,8 +266,12 @@ function resultOf(
     details: { httpStatus: status, latencyMs },
     ...(metrics.length > 0 && { metrics: metrics.map((each) => ({ ...each, name: redact(each.name) })) }),
     certificateEndWallMs: response.certificate?.validToWallMs,
+    phasesMs,
   };
 }
+
+/** The URL of each check without its secrets, because every output has it. */
+const shownUrls = new WeakMap<HttpSpec, string>();
 
 /** The answer for each check, which is asked at every run. */
 const withCredentials = new WeakMap<HttpSpec, boolean>();

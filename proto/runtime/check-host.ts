@@ -4,6 +4,7 @@
  */
 
 import type { StarttlsProtocol, TlsSettings } from '../schema/definitions.ts';
+import type { HttpPhase } from '../schema/http-phases.ts';
 import type { Endpoint } from './host.ts';
 import type { LightAbortSignal } from './tasks/light-abort.ts';
 
@@ -86,6 +87,8 @@ export interface HttpRequest {
   readonly onRedirect?: (redirect: Redirect) => void;
   /** Receives the host and port of the proxy, or '', before each connection. */
   readonly onProxy?: (proxy: string) => void;
+  /** Is called when a phase begins, and with null before work of this host that belongs to no phase. */
+  readonly onPhase?: (phase: HttpPhase | null) => void;
   /** TLS settings for https URLs. By default the certificate must be valid for the host of the URL. */
   readonly tls?: TlsSettings;
   /**

@@ -22,8 +22,11 @@ export async function connectTcp(
   target: Endpoint,
   lookup: Lookup,
   signal: LightAbortSignal,
+  onPhase?: (phase: 'lookup' | 'connect') => void,
 ): Promise<net.Socket> {
+  onPhase?.('lookup');
   const addresses = await lookup(target.host, signal, target.port);
+  onPhase?.('connect');
   const attempts = addresses.map(
     ({ address }) =>
       (stop: LightAbortSignal) =>

@@ -2,7 +2,7 @@
 
 import { isIP, type Socket } from 'node:net';
 import { formatAddress } from '../../../proto/parse/address.ts';
-import { NetworkError } from '../../../proto/runtime/check-host.ts';
+import { type HttpRequest, NetworkError } from '../../../proto/runtime/check-host.ts';
 import type { Endpoint } from '../../../proto/runtime/host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
@@ -27,6 +27,8 @@ export interface ConnectOptions {
   readonly protocols: string[];
   readonly lookup: Lookup;
   readonly signal: LightAbortSignal;
+  /** With a proxy, `lookup` is that of the proxy's name, and `connect` lasts until the tunnel is open. */
+  readonly onPhase?: HttpRequest['onPhase'];
 }
 
 /**
@@ -35,7 +37,7 @@ export interface ConnectOptions {
  */
 export async function connectToUrl(
   url: URL,
-  { proxy, tls = defaultTls, protocols, lookup, signal }: ConnectOptions,
+  { proxy, tls = defaultTls, protocols, lookup, signal, onPhase }: ConnectOptions,
 ): Promise<Socket> {
   const target = endpointOf(url);
   // The proxy resolves host names, because this host may be unable to. IP addresses and localhost still go
@@ -44,11 +46,15 @@ export async function connectToUrl(
   if (proxy !== null && (isIP(target.host) !== 0 || target.host === 'localhost'))
     await lookup(target.host, signal, target.port);
   const socket =
-    proxy === null ? await connectTcp(target, lookup, signal) : await connectToProxy(proxy, lookup, signal);
+    proxy === null
+      ? await connectTcp(target, lookup, signal, onPhase)
+      : await connectToProxy(proxy, lookup, signal, onPhase);
   if (url.protocol !== 'https:') return socket;
   try {
     if (proxy !== null) await openTunnel(socket, formatAddress(target), proxy, signal);
+    onPhase?.(null);
     const options = await tlsOptions(tls, target.host, signal);
+    onPhase?.('tls');
     return await startTls(socket, { ...options, ALPNProtocols: protocols }, signal);
   } catch (error) {
     socket.destroy();
@@ -56,12 +62,17 @@ export async function connectToUrl(
   }
 }
 
-async function connectToProxy(proxy: URL, lookup: Lookup, signal: LightAbortSignal): Promise<Socket> {
+async function connectToProxy(
+  proxy: URL,
+  lookup: Lookup,
+  signal: LightAbortSignal,
+  onPhase: HttpRequest['onPhase'],
+): Promise<Socket> {
   if (proxy.protocol === 'socks5:') throw new NetworkError('PROXY', 'SOCKS proxies are not supported', true);
   const endpoint = endpointOf(proxy);
   try {
     const options = proxy.protocol === 'http:' ? null : await tlsOptions(defaultTls, endpoint.host);
-    const socket = await connectTcp(endpoint, lookup, signal);
+    const socket = await connectTcp(endpoint, lookup, signal, onPhase);
     return options === null ? socket : await startTls(socket, options, signal);
   } catch (error) {
     const { code, message } = networkError(error, 'tcp', endpoint);

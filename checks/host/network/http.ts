@@ -129,6 +129,7 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
   let socket: Socket | undefined;
   try {
     socket = await connect(request, url, proxy, context);
+    request.onPhase?.(null);
     const isTls = socket instanceof TLSSocket && url.protocol === 'https:';
     let certificate: CertificateFacts | null = null;
     if (isTls) {
@@ -144,6 +145,7 @@ async function send(request: HttpRequest, context: Context): Promise<HttpRespons
       proxy,
       context.signal,
     );
+    request.onPhase?.(null);
     // Report the status 407 as a fault of the proxy, because only a proxy sends it. The status 403 is not
     // treated in this way, because it can also come from the checked server.
     if (status === 407 && proxy !== null && url.protocol === 'http:')
@@ -174,9 +176,9 @@ function connect(
   { lookup: ofHost, signal }: Context,
 ): Promise<Socket> {
   if (request.socketPath !== undefined) return connectUnix(request.socketPath, signal);
-  const { tls, nameServer, timeoutMs } = request;
+  const { tls, nameServer, timeoutMs, onPhase } = request;
   const lookup = nameServer === undefined ? ofHost : lookupAt(nameServer, ofHost, timeoutMs);
-  return connectToUrl(url, { proxy, tls, protocols: ['h2', 'http/1.1'], lookup, signal });
+  return connectToUrl(url, { proxy, tls, protocols: ['h2', 'http/1.1'], lookup, signal, onPhase });
 }
 
 type Exchanged = Required<Omit<HttpResponse, 'certificate' | 'certificates'>>;
@@ -190,7 +192,8 @@ async function exchangeHttp1(
 ): Promise<Exchanged> {
   // Start to read before the wait, because a server may respond and reset the connection without reading the
   // request.
-  const reader = new Http1Reader(chunksOf(socket, signal));
+  const reader = new Http1Reader(chunksOf(socket, signal, () => request.onPhase?.('transfer')));
+  request.onPhase?.('first_byte');
   await afterPoll();
   // For plain HTTP, the proxy needs the whole URL in the request line. For https, the proxy is only a tunnel
   // and never sees the request.
@@ -240,6 +243,7 @@ async function exchangeHttp2(
     ':path': `${url.pathname}${url.search}`,
     ':authority': hostHeader(request, url),
   };
+  request.onPhase?.('first_byte');
   return withSession(socket, url.origin, async (session) => {
     const stream = session.request(
       { ...headers, ...pseudoHeaders },
@@ -248,6 +252,7 @@ async function exchangeHttp2(
     const chunks = bodyOf(stream);
     if (request.body.length > 0) stream.end(request.body);
     const [received] = await unlessAborted(signal, unlessClosed(session, once(stream, 'response')));
+    request.onPhase?.('transfer');
     stream.on('error', () => {});
     const response = joinHeaders(received);
     const body = await readResponseBody(chunks, response['content-encoding'], request, signal);

@@ -22,7 +22,11 @@ const unreadChunksMax = 64;
  * To save CPU time, the first chunk is returned after `afterPoll`, unless a limit is reached or `signal`
  * fires before that.
  */
-export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promise<Buffer | null> {
+export function chunksOf(
+  socket: Socket,
+  signal: LightAbortSignal,
+  onFirstChunk?: () => void,
+): () => Promise<Buffer | null> {
   const chunks: Buffer[] = [];
   let unreadBytes = 0;
   let waitsForPoll = true;
@@ -37,6 +41,8 @@ export function chunksOf(socket: Socket, signal: LightAbortSignal): () => Promis
     else wakeNow();
   };
   const onData = (chunk: Buffer) => {
+    onFirstChunk?.();
+    onFirstChunk = undefined;
     chunks.push(chunk);
     unreadBytes += chunk.length;
     if (unreadBytes < unreadBytesMax && chunks.length < unreadChunksMax) return onChange();
