@@ -108,7 +108,7 @@ export class Server {
       logger: ports.logger,
       own: ports.notify ?? noNotifications,
       applied: ports.appliedNotify ?? noNotifications,
-      onChange: () => ports.defer(() => void this.#replica.leaderTasks?.notify.reload()),
+      onChange: () => ports.defer(() => this.#replica.leaderTasks?.notify.reload()),
     });
     this.#replica = new Replica(ports, {
       hostClock,
@@ -288,9 +288,9 @@ export class Server {
   }
 
   /** Applies the notification settings after the agent's configuration has been reloaded. */
-  async reload(): Promise<void> {
+  reload(): void {
     this.notifyRules.reload();
-    await this.#replica.leaderTasks?.notify.reload();
+    this.#replica.leaderTasks?.notify.reload();
   }
 
   /** Prepares for `stop` by moving the agents to other servers, which can take several minutes. */

@@ -1,9 +1,10 @@
 /**
  * Performs the I/O for `Decider`: writes the decider's changes to Raft and sends its notifications. One
- * `Dispatcher` uses one configuration and lasts at most one Raft term.
+ * `Dispatcher` lasts at most one Raft term. It makes a new `Decider` when the rules or the state were replaced.
  */
 
 import { setMaxListeners } from 'node:events';
+import { isDeepStrictEqual } from 'node:util';
 import { isExpected } from '../../proto/errors.ts';
 import type { Clock, Random } from '../../proto/runtime/host.ts';
 import type { Logger } from '../../proto/runtime/logger.ts';
@@ -15,13 +16,14 @@ import { stepsAfter } from '../state/fsm/cluster/clock.ts';
 import type { CommandBody } from '../state/fsm/command.ts';
 import { type RecordBatch, withMovedRecords } from '../state/fsm/notify/table.ts';
 import type { State } from '../state/fsm/state.ts';
+import { namesFiles } from './applied/destinations.ts';
 import { Decider } from './decide/decider.ts';
 import { type RecheckPorts, Rechecks } from './decide/rechecks.ts';
 import { unknownReceiver } from './deliver/deliveries.ts';
-import type { Attempt } from './deliver/outbox.ts';
+import type { Attempt, Outbox } from './deliver/outbox.ts';
 import { traitsOf } from './deliver/receiver-traits.ts';
-import type { Receiver } from './notification.ts';
-import type { Now } from './now.ts';
+import type { NotifyPorts, Receiver } from './notification.ts';
+import { type Now, never } from './now.ts';
 import { WrittenAlerts } from './records/written-alerts.ts';
 import { notificationOf } from './word/render.ts';
 
@@ -43,6 +45,10 @@ export interface DispatcherPorts {
   onSuppressionChange?(node: string): void;
 }
 
+export interface RulesSource extends Pick<NotifyPorts, 'makeReceiver'> {
+  config(): NotifyConfig;
+}
+
 /** Delay before retrying a Raft write that the servers did not accept. */
 const retryMs = 1_000;
 /**
@@ -52,18 +58,27 @@ const retryMs = 1_000;
 const manyChanges = 100;
 /** Failures of one receiver are logged at most this often. */
 const warningIntervalMs = 600_000;
-/** Maximum time that a configuration reload waits for notifications that are being sent. */
-const finishMsMax = 10_000;
+/**
+ * A restore or a step of the clock makes the unfinished pass useless. But once a change has waited this long,
+ * the pass is finished anyway, because an inexact notification is better than none.
+ */
+const discardMsMax = 3_000;
 
 export class Dispatcher {
+  /** All changes before this time of the monotonic clock are decided, and the results are saved. */
+  decidedMs: number;
   readonly #ports: DispatcherPorts;
-  readonly #config: NotifyConfig;
+  readonly #rules: RulesSource;
+  #config!: NotifyConfig;
   #receivers: ReadonlyMap<string, Receiver> = new Map();
+  /** Time of the first change of the rules that has not been loaded; null if there is none. */
+  #rulesChangedMs: number | null = null;
   readonly #stopped = new AbortController();
   readonly #wake: Notifier;
   /** Earliest time at which the next failure may be logged, by receiver name. */
   readonly #nextWarningMs = new Map<string, number>();
   readonly #written = new WrittenAlerts();
+  readonly #rechecks: Rechecks | undefined;
   #decider: Decider | null = null;
   /**
    * The `notify` map of the server's state from which `#decider` was loaded. Restoring a snapshot replaces
@@ -72,18 +87,17 @@ export class Dispatcher {
   #records: State['notify'] | null = null;
   /** The index at which `#decider` was loaded. The times in `#decider` lack the later steps of the clock. */
   #loadedIndex = 0;
-  #sending = 0;
+  /** The requests in flight, each with its attempt in the queues of the present decider. */
+  readonly #sending = new Set<{ attempt: Attempt }>();
   /** Cluster time at which the current wait of `#loop` ends. */
   #wakeClusterMs = 0;
-  /**
-   * What to do once the requests in flight have finished: stop, or reload the notification state from Raft.
-   * Null in normal operation. No new notifications are sent while this field is set.
-   */
-  #ending: 'stop' | 'reload' | null = null;
 
-  constructor(ports: DispatcherPorts, config: NotifyConfig) {
+  constructor(ports: DispatcherPorts, rules: RulesSource, decidedMs: number) {
+    const { clock, localRpc, state } = ports;
     this.#ports = ports;
-    this.#config = config;
+    this.#rules = rules;
+    this.decidedMs = decidedMs;
+    this.#rechecks = localRpc && new Rechecks({ clock, localRpc, state }, this.#stopped.signal);
     this.#wake = new Notifier(ports.clock);
     // Every request in flight adds a listener to this AbortSignal. Turn off Node.js's warning about too many
     // listeners, since each receiver's queue already limits the number of requests.
@@ -106,100 +120,126 @@ export class Dispatcher {
     return count;
   }
 
+  reload(): void {
+    this.#rulesChangedMs ??= this.#ports.clock.nowMs();
+    this.#wake.notify();
+  }
+
   stop(): void {
     this.#stopped.abort();
     this.#decider?.close();
   }
 
   /**
-   * Saves and sends notifications until `stop` or `finish` is called. Rejects when this server is no longer
+   * Saves and sends notifications until `stop` is called. Rejects when this server is no longer
    * the leader, or after an internal error.
    */
-  async run(receivers: ReadonlyMap<string, Receiver>, onPass: () => void): Promise<void> {
-    const { signal } = this.#stopped;
+  async run(): Promise<void> {
     const unsubscribe = this.#ports.events.onAppend(() => {
       // In a busy cluster, most events arrive while the loop already waits for its next pass.
       if (this.#decider !== null && this.#decider.passClusterMs() < this.#wakeClusterMs) this.#wake.notify();
     });
-    this.#receivers = receivers;
     try {
-      await this.#loop(signal, onPass);
+      await this.#loop(this.#stopped.signal);
     } finally {
       unsubscribe();
       this.stop();
     }
   }
 
-  /**
-   * Stops once the notifications that are being sent have been answered, but after `finishMsMax` at
-   * the latest.
-   */
-  async finish(): Promise<void> {
-    this.#ending = 'stop';
-    this.#wake.notify();
-    await sleep(this.#ports.clock, finishMsMax, this.#stopped.signal);
-    this.stop();
-  }
-
-  async #loop(signal: AbortSignal, onPass: () => void): Promise<void> {
-    if (signal.aborted) return;
-    let decider = this.#load();
-    let offset = this.#ports.state().events.last;
+  async #loop(signal: AbortSignal): Promise<void> {
+    const { clock, state } = this.#ports;
+    await this.#load();
+    let offset = state().events.last;
     while (!signal.aborted) {
-      const changes = Math.max(this.#ports.state().events.last - offset, decider.changedProblems);
-      if (changes > manyChanges) await sleep(this.#ports.clock, 1, signal);
+      const decider = this.#decider!;
+      const changes = Math.max(state().events.last - offset, decider.changedProblems);
+      if (changes > manyChanges) await sleep(clock, 1, signal);
       if (signal.aborted) return;
-      offset = this.#ports.state().events.last;
-      // If the map has been replaced, a snapshot was restored. The decider must then be reloaded, because it
-      // does not know the restored incidents and would send their notifications again. A step of the clock
-      // replaces the map too.
-      if (this.#ports.state().notify !== this.#records) this.#ending ??= 'reload';
-      const hasSaved = await this.#save(decider);
-      if (signal.aborted) return;
-      if (this.#ending === null) this.#sendAll(decider);
-      else if (this.#sending === 0 && !hasSaved) {
-        if (this.#ending === 'stop') return;
-        this.#ending = null;
-        decider = this.#load();
+      offset = state().events.last;
+      if (this.#isOutdated && this.#mayReplace(decider)) {
+        await this.#load();
         continue;
       }
-      onPass();
+      const now = this.#now();
+      // An outdated decider only finishes its first pass.
+      const mayDecide = !this.#isOutdated || decider.replaceableClusterMs === never;
+      const hasSaved = await this.#save(decider, mayDecide ? decider.run(now) : decider.takeChanges());
+      if (signal.aborted) return;
+      const decidedMs = clock.nowMs() - (this.#ports.clusterMs() - decider.decidedClusterMs(now));
+      this.decidedMs = Math.max(this.decidedMs, Math.min(decidedMs, this.#rulesChangedMs ?? never));
+      this.#sendAll(decider);
       if (!hasSaved) await this.#wait(decider);
     }
   }
 
+  get #isOutdated(): boolean {
+    return this.#rulesChangedMs !== null || this.#isStateReplaced;
+  }
+
   /**
-   * Creates the decider from the notification state in Raft, so that it continues where the previous leader
-   * stopped.
+   * Whether a snapshot was restored, or the clock was stepped. The decider does not know the restored incidents,
+   * and would send their notifications again.
    */
-  #load(): Decider {
-    const { state, random, events, clock, localRpc } = this.#ports;
-    const rechecks = localRpc && new Rechecks({ clock, localRpc, state }, this.#stopped.signal);
+  get #isStateReplaced(): boolean {
+    return this.#ports.state().notify !== this.#records;
+  }
+
+  /** If each change discarded the first pass of the decider, a series of changes would stop all notifications. */
+  #mayReplace(decider: Decider): boolean {
+    if (decider.replaceableClusterMs <= this.#ports.clusterMs()) return true;
+    return this.#isStateReplaced && this.#ports.clock.nowMs() - this.decidedMs < discardMsMax;
+  }
+
+  /**
+   * Makes the receivers again, so that they read their files. Unless nothing has changed, also creates a decider
+   * from the notification state in Raft, which continues where the previous decider or leader stopped.
+   */
+  async #load(): Promise<void> {
+    this.#rulesChangedMs = null;
+    const [old, config] = [this.#decider, this.#rules.config()];
+    const receivers = await Promise.all(config.receivers.map((each) => this.#rules.makeReceiver(each)));
+    // Answers keep arriving meanwhile, and a new decider knows only those that are saved.
+    while (old?.hasChanges && !this.#stopped.signal.aborted) await this.#save(old, old.takeChanges());
+    if (this.#stopped.signal.aborted) return;
+    const kept = old === null ? new Map() : this.#outboxesToKeep(old, config);
+    const isSame = kept.size === receivers.length && isDeepStrictEqual(config, this.#config);
+    this.#config = config;
+    this.#receivers = new Map(receivers.map((receiver) => [receiver.name, receiver]));
+    if (isSame && !this.#isStateReplaced) return;
+    const { state, random, events } = this.#ports;
     this.#records = state().notify;
     this.#loadedIndex = state().index + state().indexOffset;
     this.#decider = new Decider(
       {
-        config: this.#config,
-        receivers: this.#config.receivers.map((config) =>
-          traitsOf(config, this.#receivers.get(config.name)!),
-        ),
+        config,
+        receivers: config.receivers.map((each, at) => traitsOf(each, receivers[at])),
+        kept,
         logId: events.logId,
         state,
         isConfirmed: ({ node }) => this.#ports.hasComparedAll?.(node) ?? false,
-        isRechecked: rechecks?.isDone.bind(rechecks),
+        isRechecked: this.#rechecks?.isDone.bind(this.#rechecks),
         random: () => random.unit(),
         onUnknownReceiver: (name) => this.#warn(name, unknownReceiver, 'failed'),
       },
       this.#now(),
     );
-    return this.#decider;
+    for (const request of this.#sending) request.attempt = this.#decider.deliveries.takeOver(request.attempt);
   }
 
-  /**
-   * Writes the pending changes of the notification state to Raft. Returns false if there was nothing to save.
-   */
-  async #save(decider: Decider): Promise<boolean> {
-    const batches = this.#ending === null ? decider.run(this.#now()) : decider.takeChanges();
+  /** A receiver that may have been corrected gets a new queue, so that it is tried again at once. */
+  #outboxesToKeep({ deliveries }: Decider, config: NotifyConfig): Map<string, Outbox> {
+    const before = new Map(this.#config.receivers.map((each) => [each.name, each]));
+    const unchanged = config.receivers.filter(
+      (each) =>
+        isDeepStrictEqual(each, before.get(each.name)) &&
+        (deliveries.outboxes.get(each.name)!.lastError === '' || !namesFiles(each)),
+    );
+    return new Map(unchanged.map(({ name }) => [name, deliveries.outboxes.get(name)!]));
+  }
+
+  /** Writes changes of the notification state to Raft. Returns false if there was nothing to save. */
+  async #save(decider: Decider, batches: Iterable<RecordBatch> | null): Promise<boolean> {
     if (batches === null) return false;
     for (const batch of batches) await this.#write(batch);
     decider.deliveries.saved();
@@ -237,27 +277,26 @@ export class Dispatcher {
   }
 
   #sendAll(decider: Decider): void {
-    for (const attempt of decider.deliveries.toSend(this.#now())) {
-      this.#sending += 1;
-      void this.#send(decider, attempt).finally(() => {
-        this.#sending -= 1;
-        this.#wake.notify();
-      });
-    }
+    for (const attempt of decider.deliveries.toSend(this.#now())) void this.#send(attempt);
   }
 
-  async #send(decider: Decider, attempt: Attempt): Promise<void> {
+  async #send(attempt: Attempt): Promise<void> {
     const { signal } = this.#stopped;
     const notification = notificationOf(attempt.shown, this.#config, {
       logId: this.#ports.events.logId,
       linkKey: this.#ports.state().linkKey,
       catalog: this.#ports.state().catalog,
     });
+    const request = { attempt };
+    this.#sending.add(request);
     const result = await this.#receivers.get(attempt.queued.receiver)!.send(notification, signal);
+    this.#sending.delete(request);
     // If this `Dispatcher` was stopped during the request, the result cannot be saved. The next leader sends
     // the notification again with the same idempotency key.
     if (signal.aborted) return;
-    decider.deliveries.settle(attempt, notification.title, result, this.#now());
+    this.withDecider(({ deliveries }) =>
+      deliveries.settle(request.attempt, notification.title, result, this.#now()),
+    );
     if (result.kind !== 'delivered') this.#warn(notification.receiver, result.reason);
   }
 
@@ -272,8 +311,9 @@ export class Dispatcher {
 
   async #wait(decider: Decider): Promise<void> {
     const now = this.#now();
-    const dueMs = this.#ending === null ? decider.dueClusterMs(now) - now.clusterMs : retryMs;
-    const waitMs = alignedMs(this.#ports.clock, dueMs);
+    const isDone = this.#isOutdated && decider.replaceableClusterMs !== never;
+    const dueClusterMs = isDone ? decider.replaceableClusterMs : decider.dueClusterMs(now);
+    const waitMs = alignedMs(this.#ports.clock, dueClusterMs - now.clusterMs);
     this.#wakeClusterMs = now.clusterMs + waitMs;
     // Wait at least 1 ms, because cluster time advances only in whole milliseconds.
     await this.#wake.wait(Math.max(1, waitMs), this.#stopped.signal);

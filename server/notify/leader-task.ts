@@ -1,17 +1,15 @@
 /**
- * Tells receivers and subscribers about problems while this server is the leader. The next leader continues
+ * Notifies receivers and subscribers of problems while this server is the leader. The next leader continues
  * from the notification state that is saved in Raft.
  */
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
+import { sleep } from '../../proto/runtime/tasks/notifier.ts';
 import { onAbort } from '../../proto/runtime/tasks/tasks.ts';
-import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
 import { notifyConfigOf } from '../../proto/schema/notify/config-of.ts';
 import type { Decider } from './decide/decider.ts';
-import { Dispatcher, type DispatcherPorts } from './dispatcher.ts';
+import { Dispatcher, type DispatcherPorts, type RulesSource } from './dispatcher.ts';
 import type { NotifyPorts } from './notification.ts';
-
-type ReceiverSource = Pick<NotifyPorts, 'makeReceiver'>;
 
 /** Delay before the task restarts the notification loop (`Dispatcher`) after an error. */
 const restartMs = 10_000;
@@ -20,10 +18,6 @@ export class NotifyTask {
   readonly #ports: DispatcherPorts;
   readonly #agent: NotifyPorts;
   #dispatcher: Dispatcher | null = null;
-  /** Creates the receivers for the current term. Null while this server is not the leader. */
-  #delivery: ReceiverSource | null = null;
-  /** Time at which the notification loop last completed an iteration. */
-  #passedMs = 0;
 
   constructor(ports: DispatcherPorts, agent: NotifyPorts) {
     this.#ports = ports;
@@ -39,11 +33,11 @@ export class NotifyTask {
   }
 
   /**
-   * Milliseconds since the notification loop last completed an iteration. The value stays below about ten
-   * seconds, unless the loop hangs or keeps failing.
+   * The age of the oldest change for which the notifications may not be decided and saved yet, in milliseconds.
+   * It stays below a few seconds, unless the loop hangs, keeps failing or never finishes a pass.
    */
   get stalledMs(): number {
-    return this.#dispatcher === null ? 0 : this.#ports.clock.nowMs() - this.#passedMs;
+    return this.#dispatcher === null ? 0 : this.#ports.clock.nowMs() - this.#dispatcher.decidedMs;
   }
 
   /**
@@ -55,16 +49,16 @@ export class NotifyTask {
   }
 
   /** Starts sending notifications, and continues until `signal` aborts at the end of the leader's term. */
-  start(signal: AbortSignal, delivery: ReceiverSource): void {
-    this.#delivery = delivery;
-    this.#begin();
-    onAbort(signal, () => this.#stop());
-  }
-
-  #stop(): void {
-    this.#delivery = null;
-    this.#dispatcher?.stop();
-    this.#dispatcher = null;
+  start(signal: AbortSignal, delivery: Pick<NotifyPorts, 'makeReceiver'>): void {
+    onAbort(signal, () => {
+      this.#dispatcher?.stop();
+      this.#dispatcher = null;
+    });
+    const rules: RulesSource = {
+      config: () => this.#agent.config() ?? notifyConfigOf({}),
+      makeReceiver: (config) => delivery.makeReceiver(config),
+    };
+    void this.#run(rules, signal);
   }
 
   /** Calls `change` with the decider, if one is loaded, and lets the loop act on the result. */
@@ -77,50 +71,30 @@ export class NotifyTask {
     return this.#dispatcher?.retryFailed() ?? 0;
   }
 
-  /**
-   * Restarts the notification loop after the configuration has changed. Notifications that are already being
-   * sent finish with the old configuration.
-   */
-  async reload(): Promise<void> {
-    const dispatcher = this.#dispatcher;
-    await dispatcher?.finish();
-    if (this.#dispatcher === dispatcher) this.#begin();
-  }
-
-  #begin(): void {
-    if (this.#dispatcher === null) this.#passedMs = this.#ports.clock.nowMs();
-    this.#dispatcher?.stop();
-    this.#dispatcher = null;
-    const config = this.#agent.config() ?? notifyConfigOf({});
-    if (this.#delivery === null) return;
-    const dispatcher = new Dispatcher(this.#ports, config);
-    this.#dispatcher = dispatcher;
-    void this.#monitor(dispatcher, config, this.#delivery);
+  /** Call it when the rules, or the files that they name, may have changed. */
+  reload(): void {
+    this.#dispatcher?.reload();
   }
 
   /**
    * Runs the notification loop, and restarts it after an error. A bug in the notification code must not crash
    * the server, because the next leader would hit the same bug and crash too.
    */
-  async #monitor(dispatcher: Dispatcher, config: NotifyConfig, delivery: ReceiverSource): Promise<void> {
+  async #run(rules: RulesSource, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#ports;
-    try {
-      const receivers = await Promise.all(config.receivers.map((each) => delivery.makeReceiver(each)));
-      await dispatcher.run(new Map(receivers.map((receiver) => [receiver.name, receiver])), () => {
-        this.#passedMs = clock.nowMs();
-      });
-    } catch (error) {
-      const stack = error instanceof Error ? error.stack : undefined;
-      if (!isExpected(error))
-        logger.error(
-          `notifications have stopped and will restart in ${restartMs / 1000} s: ${messageOf(error)}`,
-          { stack },
-        );
-      clock.after(restartMs, () => {
-        // Restart only if this dispatcher is still the current one. `#dispatcher` is null once this server is
-        // no longer the leader.
-        if (this.#dispatcher === dispatcher) this.#begin();
-      });
+    while (!signal.aborted) {
+      this.#dispatcher = new Dispatcher(this.#ports, rules, this.#dispatcher?.decidedMs ?? clock.nowMs());
+      try {
+        await this.#dispatcher.run();
+      } catch (error) {
+        const stack = error instanceof Error ? error.stack : undefined;
+        if (!isExpected(error))
+          logger.error(
+            `notifications have stopped and will restart in ${restartMs / 1000} s: ${messageOf(error)}`,
+            { stack },
+          );
+        await sleep(clock, restartMs, signal);
+      }
     }
   }
 }

@@ -39,8 +39,11 @@ export interface DestinationsPorts {
 
 const admitMsMax = 2_000;
 const admitStepMs = 20;
-/** A receiver that needs none of these rights names no file. */
-const fileRights = ['programs', 'key_files', 'file'];
+
+/** Whether the destination runs a program or reads a file, which can change while its settings stay the same. */
+export function namesFiles(destination: NotifyDestination): boolean {
+  return destinationRights(destination).some((right) => ['programs', 'key_files', 'file'].includes(right));
+}
 
 export class Destinations {
   readonly #ports: DestinationsPorts;
@@ -120,7 +123,7 @@ export class Destinations {
   /** A file that hangs must not hold up the other receivers. */
   admitInTime<Destination extends NotifyDestination>(given: Destination): Promise<Admitted<Destination>> {
     const admitted = this.#admitOnce(JSON.stringify(given));
-    if (!destinationRights(given).some((right) => fileRights.includes(right))) return admitted;
+    if (!namesFiles(given)) return admitted;
     return new Promise((resolve, reject) => {
       const { clock } = this.#ports;
       const reason = `reading its files takes more than ${admitMsMax / 1_000} s`;

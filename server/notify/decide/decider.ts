@@ -47,6 +47,9 @@ export interface CoreOptions extends DeliveriesOptions, Pick<ReconcileInput, 'is
  */
 const pace = { minMs: 250, perItemMs: 0.2, maxMs: 2_000, aheadMs: 2_000 };
 
+/** The pause after the first pass. It leaves time to send while the rules keep changing. */
+const pause = { perItemMs: 0.1, maxMs: 1_000 };
+
 /**
  * Interval at which `Decider` checks whether the server's state has changed. Polling is needed because
  * some changes, such as the removal of a silence, add no event to the event log.
@@ -75,6 +78,11 @@ const withoutOutbox: Omit<ReceiverInput, 'name'> = {
 
 export class Decider {
   readonly deliveries: Deliveries;
+  /**
+   * The cluster time from which a decider with newer rules may take over: after the first pass, and a pause in
+   * proportion to its work. `never` until that pass has ended.
+   */
+  replaceableClusterMs = never;
   readonly #options: CoreOptions;
   readonly #receivers: readonly ReceiverInput[];
   readonly #changes = new RecordChanges();
@@ -144,6 +152,16 @@ export class Decider {
   /** Number of problems that have changed since the last step that looked at them. */
   get changedProblems(): number {
     return this.#feed.rowCount;
+  }
+
+  /** Whether `takeChanges` would return something. */
+  get hasChanges(): boolean {
+    return !this.#changes.isEmpty;
+  }
+
+  /** Returns the cluster time up to which all changes have been decided. Call it after `run`. */
+  decidedClusterMs({ clusterMs }: Now): number {
+    return this.passClusterMs() <= clusterMs ? this.#reconciledClusterMs : clusterMs;
   }
 
   /** Offset of the newest event that has been taken into account in deciding which notifications to send. */
@@ -248,6 +266,8 @@ export class Decider {
     this.#index = seen.index;
     this.#reconciledClusterMs = now.clusterMs;
     this.#dueClusterMs = this.#adopted.length > 0 ? 0 : Math.min(result.dueClusterMs, lossClusterMs);
+    if (this.replaceableClusterMs === never)
+      this.replaceableClusterMs = now.clusterMs + Math.min(result.work * pause.perItemMs, pause.maxMs);
     const countedMs = Math.min(Math.max(pace.minMs, result.work * pace.perItemMs), pace.maxMs);
     this.#pacedClusterMs = Math.max(this.#pacedClusterMs, now.clusterMs) + countedMs;
   }

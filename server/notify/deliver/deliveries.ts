@@ -31,6 +31,8 @@ export interface DeliveriesOptions {
   readonly receivers: readonly ReceiverTraits[];
   /** The receivers that get the default routes. */
   readonly defaults?: readonly string[];
+  /** The queues of earlier `Deliveries` that continue, by receiver. They already hold the saved notifications. */
+  readonly kept?: ReadonlyMap<string, Outbox>;
   readonly logId: string;
   state(): Readonly<State>;
   /** Returns a random number in [0, 1). */
@@ -66,7 +68,7 @@ export class Deliveries {
     this.outboxes = new Map(
       options.receivers.map(({ name, isForPeople, waitingMax }) => [
         name,
-        new Outbox(options.random, isForPeople ? waitingMax : never),
+        options.kept?.get(name) ?? new Outbox(options.random, isForPeople ? waitingMax : never),
       ]),
     );
     for (const { name, destination = '' } of options.receivers) {
@@ -86,15 +88,16 @@ export class Deliveries {
     const notifications = recordsOf<QueuedNotification>(records, 'notice').sort(
       (a, b) => a.sequence - b.sequence,
     );
-    for (const queued of notifications) this.#route(queued, now);
+    for (const queued of notifications) if (!options.kept?.has(queued.receiver)) this.#route(queued, now);
     const delivered = recordsOf<RecentNotification>(records, 'recent').filter(
       ({ result }) => result === 'delivered',
     );
     for (const [name, outbox] of this.outboxes)
-      outbox.resume(
-        now.wallMs,
-        Math.max(0, ...delivered.map((each) => (each.receiver === name ? each.atWallMs : 0))),
-      );
+      if (!options.kept?.has(name))
+        outbox.resume(
+          now.wallMs,
+          Math.max(0, ...delivered.map((each) => (each.receiver === name ? each.atWallMs : 0))),
+        );
     // Continue from the highest saved sequence number. `position` alone is not enough, because the previous
     // leader may have stopped after saving a notification but before saving `position`.
     const position = records.get('position') as Position | undefined;
@@ -205,6 +208,17 @@ export class Deliveries {
       this.settle(attempt, summaryOf({ ...attempt.shown, alerts }), { kind: 'rejected', reason }, now);
       return false;
     });
+  }
+
+  /** Continues an attempt that earlier `Deliveries` have begun. Returns the attempt to pass to `settle`. */
+  takeOver(attempt: Attempt): Attempt {
+    // The receiver may have a new name.
+    const own = this.outboxes.get(attempt.queued.receiver);
+    for (const outbox of own ? [own] : attempt.isRefresh ? [] : this.outboxes.values()) {
+      const found = outbox.takeOver(attempt);
+      if (found !== undefined) return found;
+    }
+    return attempt;
   }
 
   /**

@@ -337,6 +337,17 @@ export class Outbox {
     return taken;
   }
 
+  /** Marks the notification of an attempt in flight as being sent. Returns undefined if it is not queued here. */
+  takeOver({ queued, shown, isRefresh }: Attempt): Attempt | undefined {
+    const find = () => this.#lanes.get(queued.lane)?.find((each) => each.queued.sequence === queued.sequence);
+    const found = find() ?? (isRefresh ? this.#add(queued, true) : undefined);
+    if (found === undefined || found.isSending) return found;
+    const lane = this.#lanes.get(queued.lane)!;
+    lane.unshift(...lane.splice(lane.indexOf(found), 1));
+    this.#sending += 1;
+    return Object.assign(found, { shown, isSending: true, sinceWallMs: queued.createdWallMs });
+  }
+
   settle({ queued, shown }: Attempt, result: DeliveryResult, nowClusterMs: number): Outcome {
     const lane = this.#lanes.get(queued.lane) ?? [];
     const [first] = lane;

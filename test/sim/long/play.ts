@@ -504,7 +504,7 @@ export class LongPlay {
       this.#write({ kind: 'clock.step', stepMs });
     } else if (action.what === 'the duty is handed over') {
       this.#config = configOf(this.#history, action.to);
-      void this.#task.reload();
+      this.#task.reload();
     } else if (action.what === 'the leader is killed') {
       this.#term.abort();
       // The next leader knows only what a snapshot has.

@@ -38,7 +38,9 @@ export function* groupsToSend(pass: Pass, receiver: ReceiverInput, queue: Pendin
   const hasPending = queue.lanes.size > 0;
   const ready = yield* readyGroups(pass, receiver, queue);
   yield* pass.budget.spend(ready.reduce((cost, { pending }) => cost + pending.length * recordCost, 0));
-  if (ready.length === 0 && (hasPending || pass.input.state.outages.size === 0)) return [];
+  const seeksOutages =
+    !hasPending && pass.input.state.outages.size > 0 && pass.hasReached(queue.outagesClusterMs);
+  if (ready.length === 0 && !seeksOutages) return [];
   const combined = joinable(pass, receiver, combinedLane).filter(
     ({ summary }) => pass.now.clusterMs - summary.addedClusterMs < recentMs,
   );
@@ -58,7 +60,9 @@ export function* groupsToSend(pass: Pass, receiver: ReceiverInput, queue: Pendin
   const byKubernetes = Map.groupBy(byReturn.get(false) ?? [], (group) => isAboutKubernetesNode(pass, group));
   const nodes = collectKubernetesNodes(pass, combined, byKubernetes.get(true) ?? []);
   const mass = limitMassFailures(pass, queue, combined, byKubernetes.get(false) ?? []);
-  const outages = hasPending ? [] : newOutages(pass, receiver).map((scope) => combine(combined, [], scope));
+  const outages = seeksOutages
+    ? newOutages(pass, receiver, queue).map((scope) => combine(combined, [], scope))
+    : [];
   const due = [...updates, ...mass.due, ...nodes, ...returned, ...outages];
   // Every update of an incident includes the failures that wait to join it. Otherwise the update would report
   // too few failures, and would restart their wait.
@@ -187,7 +191,7 @@ function groupReadyClusterMs(pass: Pass, { kind, incident, pending }: AlertGroup
  * Finds the outages that began in the last minute and that the receiver has not been told about. Returns
  * their scopes, such as `datacenter dc1`.
  */
-function newOutages(pass: Pass, receiver: ReceiverInput): string[] {
+function newOutages(pass: Pass, receiver: ReceiverInput, queue: PendingQueue): string[] {
   const { state, now } = pass.input;
   const incidents = pass.before.incidents.inLane(receiver.name, combinedLane);
   const unknown = [...state.outages.values()].filter(
@@ -199,5 +203,6 @@ function newOutages(pass: Pass, receiver: ReceiverInput): string[] {
   // The outage message is not urgent, because the receiver was already told about the individual problems.
   // Wait until no more problems appear, so that the message reports the final count.
   const isGrowing = !pass.hasReached(now.clusterMs + pass.lastStartWallMs() + simultaneousMs - now.wallMs);
+  if (!isGrowing) queue.outagesClusterMs = never;
   return isGrowing ? [] : unknown.map(({ scope }) => scope);
 }

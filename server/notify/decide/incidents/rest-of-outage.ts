@@ -4,7 +4,7 @@ import type { PendingAlert } from '../alerts/pending.ts';
 import { oldestFirst } from '../reconcile/known-problems.ts';
 import { MultiMap } from '../reconcile/multi-map.ts';
 import type { Pass } from '../reconcile/pass.ts';
-import type { AlertGroup } from '../reconcile/pending-queue.ts';
+import type { AlertGroup, PendingQueue } from '../reconcile/pending-queue.ts';
 import { recordCost, type Steps } from '../reconcile/steps.ts';
 import { outageOf } from './outage-guard.ts';
 
@@ -34,11 +34,15 @@ export function* outageCandidates(pass: Pass): Steps<MultiMap<Problem>> {
  */
 export function* restOfOutage(
   pass: Pass,
-  receiver: string,
+  { name: receiver, queue }: { readonly name: string; readonly queue: PendingQueue },
   { scope, incident, lane }: AlertGroup,
   candidates: Iterable<Problem>,
 ): Steps<PendingAlert[]> {
   const rest: PendingAlert[] = [];
+  const hasWaited = (leftMs: number) => {
+    if (leftMs > 0) queue.outagesClusterMs = Math.min(queue.outagesClusterMs, pass.now.clusterMs + leftMs);
+    return pass.hasReached(pass.now.clusterMs + leftMs);
+  };
   yield* pass.budget.forEach(
     [...candidates].sort(oldestFirst),
     () => 2 * recordCost,
@@ -51,7 +55,7 @@ export function* restOfOutage(
       const isListed =
         known === undefined
           ? isConsequence(pass, problem) &&
-            problem.criticalMs >= recipient.delayMs + recipient.escalatesAfterMs
+            hasWaited(recipient.delayMs + recipient.escalatesAfterMs - problem.criticalMs)
           : incident?.scope !== scope && (pass.suppression(problem) === null || isConsequence(pass, problem));
       const { severity } = problem;
       if (isListed) rest.push({ problem, severity, recipient, known, lane, atClusterMs: pass.now.clusterMs });

@@ -31,6 +31,8 @@ export function kindOf({ problem, severity }: Pick<PendingAlert, 'problem' | 'se
 
 export class PendingQueue {
   readonly lanes = new Map<string, Lane>();
+  /** Until this cluster time, a search for outages that are new to the receiver would find nothing to send. */
+  outagesClusterMs = -never;
   readonly #timesByKind = new MultiMap<DueTime>();
 
   add({ pending, times }: FoundAlerts): void {

@@ -227,6 +227,7 @@ export class Reconciler {
     // This first work of a step never waits, so the keys are evaluated with the state that `changes`
     // describes.
     yield* pass.budget.spend(keys.length);
+    if (keys.length > 0) this.#seekOutages();
     const alerts = keys.flatMap((key) => this.#evaluate(pass, key));
     for (const [{ indexed }] of alerts) this.#toFollowUp.add(indexed);
     const incidents = isLastCall ? yield* this.#notify(pass) : [];
@@ -296,10 +297,16 @@ export class Reconciler {
       this.#mark(key, keys);
     for (const key of this.#keyDeadlines.takeDue(now.clusterMs)) keys.add(key);
     const outagesIndex = tableIndex(state, 'outages');
-    if (outagesIndex !== this.#outagesIndex)
-      for (const { queue } of this.#receivers.values())
-        for (const lane of queue.lanes.keys()) queue.review(lane);
+    if (outagesIndex === this.#outagesIndex) return;
     this.#outagesIndex = outagesIndex;
+    this.#seekOutages();
+    for (const { queue } of this.#receivers.values())
+      for (const lane of queue.lanes.keys()) queue.review(lane);
+  }
+
+  /** That search looks at all open problems, so it is repeated only after a change. */
+  #seekOutages(): void {
+    for (const { queue } of this.#receivers.values()) queue.outagesClusterMs = -never;
   }
 
   /**
@@ -471,9 +478,7 @@ export class Reconciler {
         yield* pass.budget.spend(1 + group.pending.length * recordCost);
         if (group.scope !== '') ofOutages ??= yield* outageCandidates(pass);
         const candidates = group.scope === '' ? [] : ofOutages!.get(receiver.name);
-        fired.push(
-          ...fire(pass, receiver, group, yield* restOfOutage(pass, receiver.name, group, candidates)),
-        );
+        fired.push(...fire(pass, receiver, group, yield* restOfOutage(pass, receiver, group, candidates)));
       }
       for (const incident of fired) {
         handled.add(this.#incidents.get(incident));
