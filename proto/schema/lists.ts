@@ -4,6 +4,7 @@
  */
 import * as z from 'zod';
 import { job } from './api/applied.ts';
+import { acknowledgement } from './api/problem.ts';
 import { nodeKinds } from './node-kind.ts';
 
 const text = z.string();
@@ -196,6 +197,11 @@ export const problemGroup = z.object({
     .readonly()
     .describe('Who was notified, or why not: the three most frequent answers.'),
   Unacknowledged: count,
+  Acknowledgements: z
+    .array(acknowledgement.extend({ Count: count }))
+    .readonly()
+    .exactOptional()
+    .describe('The 20 most frequent ones, each with its number of problems. Absent if there is none.'),
 });
 export type ProblemGroup = Readonly<z.infer<typeof problemGroup>>;
 

@@ -1,6 +1,7 @@
 /** Counts problems and describes them in text. The servers and `rollcall problems` share this code. */
 import type { ProblemCounts } from '../schema/lists.ts';
-import type { ListedProblem } from '../schema/rpc/problems.ts';
+import type { ListedAcknowledgement, ListedProblem } from '../schema/rpc/problems.ts';
+import { acknowledgementText, type ShownAcknowledgement } from './acknowledgements.ts';
 
 export interface CountedProblem {
   readonly ID: string;
@@ -117,6 +118,20 @@ export interface Notifications {
   readonly Withheld: { readonly Reason: string; readonly Text: string } | null;
   readonly AcknowledgedBy: string;
   readonly Comment?: string;
+  readonly Acknowledgements?: readonly ShownAcknowledgement[];
+}
+
+export function acknowledgementJson({ by, comment, receiver }: ListedAcknowledgement): ShownAcknowledgement {
+  return { By: by, ...(comment && { Comment: comment }), ...(receiver && { Receiver: receiver }) };
+}
+
+/** Returns all acknowledgements of a problem. During an upgrade, an older server names only one. */
+export function acknowledgementsIn({
+  Acknowledgements,
+  AcknowledgedBy,
+  Comment,
+}: Notifications): readonly ShownAcknowledgement[] {
+  return Acknowledgements ?? (AcknowledgedBy ? [{ By: AcknowledgedBy, ...(Comment && { Comment }) }] : []);
 }
 
 export function notificationsJson({
@@ -124,23 +139,29 @@ export function notificationsJson({
   withheld,
   acknowledgedBy,
   comment,
+  acknowledgements,
 }: ListedProblem): Notifications {
   return {
     Notified: notified,
     Withheld: withheld && { Reason: withheld.reason, Text: withheld.text },
     AcknowledgedBy: acknowledgedBy,
     ...(comment !== undefined && { Comment: comment }),
+    ...(acknowledgements && { Acknowledgements: acknowledgements.map(acknowledgementJson) }),
   };
 }
 
-/** Returns a sentence that says who was notified of a problem, or why nobody was. */
-export function notifiedText({ Notified, Withheld, AcknowledgedBy, Comment }: Notifications): string {
+/** Returns a sentence that says who was notified of a problem or why nobody was, and who has acknowledged it. */
+export function notifiedText(problem: Notifications): string {
+  const given = acknowledgementsIn(problem).map((each) => `acknowledged by ${acknowledgementText(each)}`);
+  return [receiversText(problem), ...given].join('; ');
+}
+
+/** Like `notifiedText`, without the acknowledgements. */
+export function receiversText({ Notified, Withheld }: Notifications): string {
   const reason = Withheld === null || Withheld.Reason === 'acknowledged' ? '' : Withheld.Text;
   const isPeriod = /^(silence|maintenance|start period): /.test(reason);
   const why = reason && (isPeriod ? ` during the ${reason}` : `: ${reason}`);
   const notYet = Withheld?.Reason === 'delay' ? reason : `Not notified${why}`;
   const parts = Notified.length > 0 ? [`Notified ${Notified.join(', ')}`, reason] : [notYet];
-  return [...parts, AcknowledgedBy && `acknowledged by ${AcknowledgedBy}${Comment ? `: ${Comment}` : ''}`]
-    .filter(Boolean)
-    .join('; ');
+  return parts.filter(Boolean).join('; ');
 }

@@ -14,7 +14,9 @@ import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
 import type { EventLog } from '../events/event-log.ts';
 import { stepsAfter } from '../state/fsm/cluster/clock.ts';
 import type { CommandBody } from '../state/fsm/command.ts';
+import { ruleOf } from '../state/fsm/former-rules.ts';
 import { type RecordBatch, withMovedRecords } from '../state/fsm/notify/table.ts';
+import { keepsEachAcknowledgement } from '../state/fsm/problems/acknowledgements.ts';
 import type { State } from '../state/fsm/state.ts';
 import { namesFiles } from './applied/destinations.ts';
 import { Decider } from './decide/decider.ts';
@@ -285,6 +287,7 @@ export class Dispatcher {
     const notification = notificationOf(attempt.shown, this.#config, {
       logId: this.#ports.events.logId,
       linkKey: this.#ports.state().linkKey,
+      limitsLinks: ruleOf(this.#ports.state(), keepsEachAcknowledgement)(),
       catalog: this.#ports.state().catalog,
     });
     const request = { attempt };

@@ -2,6 +2,7 @@
 
 import { Command, Option } from 'commander';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
+import { acknowledgementText } from '../../../proto/wording/acknowledgements.ts';
 import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import type { Release } from '../../api/http/notify/acknowledge-schemas.ts';
 import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
@@ -29,7 +30,7 @@ export function command(io: Io): Command {
     .addOption(
       new Option('--comment <text>', 'tell your colleagues what you know or do').conflicts('release'),
     )
-    .option('--release', 'end the acknowledgement, so that the problem is notified again')
+    .option('--release', 'end all its acknowledgements, so that the problem is notified again')
     .action((name: string, options: Options) => acknowledge(name, options, io));
 }
 
@@ -50,7 +51,13 @@ async function acknowledge(name: string, options: Options, io: Io): Promise<void
     ? 'is released. Reminders and escalation resume'
     : 'was not acknowledged';
   const outcome = options.release ? released : `is acknowledged by ${answers[0]?.By ?? by}`;
-  await io.print(`${stripControlChars(`${name} ${outcome}`)}.\n`);
+  const ended = answers
+    .flatMap(({ Ended = [] }) => Ended)
+    .map((each) => {
+      const problem = each.Node === '' ? each.ServiceName : [each.Node, each.Check].filter(Boolean).join('/');
+      return `Ended the acknowledgement of ${problem} by ${acknowledgementText(each)}`;
+    });
+  await io.print([`${name} ${outcome}.`, ...ended].map((line) => `${stripControlChars(line)}\n`).join(''));
 }
 
 async function targetsOf(api: Api, name: string): Promise<Array<Record<string, string>>> {

@@ -5,8 +5,14 @@ import type { ApiProblemPage } from '../../../proto/schema/api/lists.ts';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import type { ProblemGroup } from '../../../proto/schema/lists.ts';
 import { commentLengthMax } from '../../../proto/text/comment.ts';
-import { notifiedText } from '../../../proto/wording/problem-summary.ts';
-import type { Acknowledgement } from '../../api/http/notify/acknowledge-schemas.ts';
+import {
+  acknowledgementText,
+  endedText,
+  type ShownAcknowledgement,
+} from '../../../proto/wording/acknowledgements.ts';
+import { joinNames } from '../../../proto/wording/join-names.ts';
+import { acknowledgementsIn, receiversText } from '../../../proto/wording/problem-summary.ts';
+import type { Acknowledgement, Release } from '../../api/http/notify/acknowledge-schemas.ts';
 import { ActionOutput, useAction } from '../action/action.tsx';
 import { ignoreSecondClick } from '../action/double-click.ts';
 import { useForm } from '../action/form.tsx';
@@ -32,24 +38,53 @@ export function Acknowledge(props: { problem: ApiProblem; related?: readonly Api
   const host = problem.Kind === 'node' ? [problem] : [];
   // Warnings about the servers need no acknowledgement, because they are neither repeated nor escalated.
   const count = problem.Kind !== 'server' && [...described, ...host].some(isUnacknowledged) ? 1 : 0;
-  const names = [...new Set(all.map(({ AcknowledgedBy }) => AcknowledgedBy).filter(Boolean))];
-  const comment = all.find(({ Comment }) => Comment)?.Comment;
-  const badge =
-    count === 0 && names.length > 0
-      ? `Acknowledged by ${names.join(', ')}${comment ? `: ${comment}` : ''}`
-      : '';
-  const texts = described.map((each) => notifiedText(badge === '' ? each : { ...each, AcknowledgedBy: '' }));
-  const canRelease = problem.Kind !== 'server' && names.length > 0;
+  const together = [problem, ...related.filter((each) => !hasOwnAcknowledgement(each, problem))];
   return (
     <Form
-      texts={[...new Set(texts)]}
-      badge={badge}
+      texts={[...new Set(described.map(receiversText))]}
+      entries={entriesOf(all, problem)}
+      released={entriesOf(together, problem)}
       count={count}
-      canRelease={canRelease}
-      isOwn={canRelease && names.includes(author())}
-      load={async () => [problem, ...related.filter(followsCard)]}
+      load={async () => together.filter((each) => each === problem || followsCard(each))}
     />
   );
+}
+
+/** An acknowledgement as a card shows it. */
+interface Entry extends ShownAcknowledgement {
+  /** The problems that it belongs to; '' if that is the card's own problem. */
+  readonly of: string;
+}
+
+const textOf = (entry: Entry) => `Acknowledged by ${acknowledgementText(entry)}`;
+
+/** Lists an acknowledgement once, even if it belongs to several problems. */
+function entriesOf(problems: readonly ApiProblem[], main?: ApiProblem): Entry[] {
+  const all = problems.flatMap((problem) => acknowledgementsIn(problem).map((given) => ({ problem, given })));
+  return [...Map.groupBy(all, ({ given }) => acknowledgementText(given)).values()].map((same) => ({
+    ...same[0]!.given,
+    of: same.some(({ problem }) => problem === main)
+      ? ''
+      : joinNames(
+          same.map(({ problem }) => nameOf(problem)),
+          3,
+        ),
+  }));
+}
+
+function nameOf({ Kind, Node, NodeTitle = Node, ServiceName, CheckID, CheckName }: ApiProblem): string {
+  if (Kind === 'service') return `Service ${ServiceName}`;
+  return Kind === 'node' ? NodeTitle : `${CheckName || CheckID} on ${NodeTitle}`;
+}
+
+/**
+ * Whether a problem only shares the card, and was acknowledged by itself, like a backup that had failed before
+ * its host died. The comments and the release of the card's problem then leave it alone.
+ */
+function hasOwnAcknowledgement(related: ApiProblem, main: ApiProblem): boolean {
+  if (related.Kind === 'service' || main.Kind === 'service' || related.Causes.includes(main.ID)) return false;
+  const [own, ofMain] = [related, main].map((each) => acknowledgementsIn(each).map(acknowledgementText));
+  return !isUnacknowledged(related) && ofMain!.length > 0 && !own!.some((text) => ofMain!.includes(text));
 }
 
 const wasNotified = ({ Notified }: ApiProblem) => Notified.length > 0;
@@ -77,7 +112,7 @@ export function AcknowledgeGroup({ newest, group, members, services }: GroupProp
     Count === group.Count ? Text : `${Text} (${Count} of ${group.Count})`,
   );
   const notified = services.filter(wasNotified);
-  texts.push(...notified.map((service) => `Service ${service.ServiceName}: ${notifiedText(service)}`));
+  texts.push(...notified.map((service) => `Service ${service.ServiceName}: ${receiversText(service)}`));
   const load = async () => {
     const problems: ApiProblem[] = [];
     for (let count = 1; problems.length < count;) {
@@ -92,28 +127,23 @@ export function AcknowledgeGroup({ newest, group, members, services }: GroupProp
     return [...shown, ...services.filter(followsCard)];
   };
   const count = group.Unacknowledged || notified.filter(isUnacknowledged).length;
-  const badge = count === 0 ? 'Acknowledged' : '';
-  return (
-    <Form
-      texts={texts}
-      badge={badge}
-      count={count}
-      canRelease={group.Unacknowledged < group.Count}
-      load={load}
-    />
-  );
+  const ofGroup = (group.Acknowledgements ?? []).map(({ Count, ...given }) => ({
+    ...given,
+    of: Count === group.Count ? '' : `${Count} of ${group.Count}`,
+  }));
+  const ofServices = entriesOf(services).filter((each) => !ofGroup.map(textOf).includes(textOf(each)));
+  const entries = [...ofGroup, ...ofServices];
+  return <Form texts={texts} entries={entries} released={entries} count={count} load={load} />;
 }
 
 interface FormProps {
   readonly texts: readonly string[];
-  /** The text that marks the card as acknowledged, or ''. */
-  readonly badge: string;
+  /** All acknowledgements on the card, and those that a release ends. */
+  readonly entries: readonly Entry[];
+  readonly released: readonly Entry[];
   /** Number of unacknowledged problems. */
   readonly count: number;
-  readonly canRelease: boolean;
-  /** Whether the user has acknowledged, and so can add a comment. */
-  readonly isOwn?: boolean;
-  /** Fetches all problems of the card. */
+  /** Fetches the problems that the buttons change. */
   load(): Promise<readonly ApiProblem[]>;
 }
 
@@ -126,22 +156,31 @@ const commentField = {
 
 type Action = 'ack' | 'release';
 
-function Form({ texts, badge, count, canRelease, isOwn, load }: FormProps) {
+function Form({ texts, entries, released, count, load }: FormProps) {
   const [asking, setAsking] = useState<Action | null>(null);
-  const action = useAction([badge, count]);
+  const action = useAction([entries, count]);
   const form = useForm();
+  const comment = asking === 'ack' ? form.text(commentField.label) : '';
+  const isOwn = released.some(({ By, Receiver }) => By === author() && Receiver === undefined);
   const labels = {
-    ack: ['Save the comment', 'Acknowledge'][count] ?? `Acknowledge all ${count}`,
+    ack:
+      [isOwn || comment !== '' ? 'Save the comment' : 'Acknowledge too', 'Acknowledge'][count] ??
+      `Acknowledge all ${count}`,
     release: 'Release',
   };
-  const run = (kind: Action, Comment = '') => {
+  const run = (kind: Action) => {
     if (action.busyText !== '') throw refusal('Not saved yet: try again in a moment.');
-    setAsking(null);
+    if (kind === 'release') setAsking(null);
     return action.run(async () => {
       // The servers say who was first to acknowledge, so a tap waits for a read only if the page may be old.
       if (kind === 'release' || isStale.peek()) await action.requireSeen();
-      await changeAll(kind, await load(), Comment);
-      return Comment && form.reset;
+      if (kind === 'release') return releaseAll(await load());
+      await acknowledgeAll(await load(), count > 0, comment);
+      // After a failure, the form stays open with its text for a second try.
+      return () => {
+        setAsking(null);
+        form.reset();
+      };
     });
   };
   // A release always asks first, because it pages the others again.
@@ -159,11 +198,13 @@ function Form({ texts, badge, count, canRelease, isOwn, load }: FormProps) {
   );
   return (
     <div class="actions notified">
-      {badge !== '' && (
-        <div class="outcome">
-          <strong class="acknowledged">{badge}</strong>
+      {entries.map((entry) => (
+        <div class="outcome" key={`${entry.of} ${textOf(entry)}`}>
+          {entry.of !== '' && <span class="where">{entry.of}: </span>}
+          {/* The badge also takes the color from the card, so it is only for a card that needs nobody else. */}
+          {count === 0 ? <strong class="acknowledged">{textOf(entry)}</strong> : textOf(entry)}
         </div>
-      )}
+      ))}
       <div class="where">
         {texts.map((text) => (
           <div key={text}>{text}</div>
@@ -179,21 +220,24 @@ function Form({ texts, badge, count, canRelease, isOwn, load }: FormProps) {
           {labels.ack}
         </button>
       )}
-      {(count > 0 || isOwn) &&
+      {(count > 0 || released.length > 0) &&
         maySilence.value &&
         opener('ack', count > 0 && userName.value === '' ? 'Acknowledge' : 'Comment')}
-      {canRelease && maySilence.value && opener('release', 'Release')}
+      {released.length > 0 && maySilence.value && opener('release', 'Release')}
       {asking !== null &&
         form.view(
           <>
             {asking === 'release' && (
-              <span>The problem is notified again, and reminders and escalation resume.</span>
+              <span>
+                This ends {endedText(released)}. The problem is notified again, and reminders and escalation
+                resume.
+              </span>
             )}
             {form.nameInput()}
             {asking === 'ack' && form.input(commentField)}
           </>,
           labels[asking],
-          async () => void run(asking, asking === 'ack' ? form.text(commentField.label) : ''),
+          async () => void run(asking),
         )}
       <ActionOutput action={action} />
     </div>
@@ -201,31 +245,52 @@ function Form({ texts, badge, count, canRelease, isOwn, load }: FormProps) {
 }
 
 /**
- * Acknowledges or releases each problem, and rejects with the last error. A request fails if its problem has
- * just ended, which must not keep the remaining problems as they are.
+ * `isFirst` is true if the card was shown as unacknowledged. The problems that already have an acknowledgement
+ * then keep it as it is, unless none is left.
  */
-async function changeAll(action: Action, problems: readonly ApiProblem[], Comment: string): Promise<void> {
+async function acknowledgeAll(
+  problems: readonly ApiProblem[],
+  isFirst: boolean,
+  Comment: string,
+): Promise<void> {
+  const open = problems.filter(isUnacknowledged);
+  const body = { By: author(), ...(Comment && { Comment }) };
+  // A comment is stored even if somebody else was faster.
+  const path = `/v1/notify/ack${isFirst && Comment === '' ? '?first' : ''}`;
+  await changeEach(isFirst && open.length > 0 ? open : problems, async (target) => {
+    const { By } = await change<Acknowledgement>(path, { body: { ...target, ...body } });
+    if (By !== body.By) throw refusal(`${By} has acknowledged it before you.`);
+  });
+}
+
+/** Resolves to a sentence that says what has ended. */
+async function releaseAll(problems: readonly ApiProblem[]): Promise<string> {
+  const ended: ShownAcknowledgement[] = [];
+  const acknowledged = problems.filter((each) => acknowledgementsIn(each).length > 0);
+  await changeEach(acknowledged, async (target) => {
+    const { Ended } = await change<Release>('/v1/notify/release', { body: { ...target, By: author() } });
+    ended.push(...Ended);
+  });
+  return ended.length === 0 ? '' : `Released. That has ended ${endedText(ended)}.`;
+}
+
+/**
+ * Changes each problem, and rejects with the last error. A request fails if its problem has just ended, which
+ * must not keep the remaining problems as they are.
+ */
+async function changeEach(
+  problems: readonly ApiProblem[],
+  send: (target: object) => Promise<void>,
+): Promise<void> {
   // Services come last, because the release of a service can also release causes that are on other cards.
-  const changing = problems
-    .filter(
-      (each) =>
-        isUnacknowledged(each) === (action === 'ack') || (Comment && each.AcknowledgedBy === author()),
-    )
-    .sort((a, b) => Number(a.Kind === 'service') - Number(b.Kind === 'service'));
+  const sorted = problems.toSorted((a, b) => Number(a.Kind === 'service') - Number(b.Kind === 'service'));
   let failure: unknown;
-  for (const { ID, Kind, Node, CheckID } of changing) {
-    const target = Kind === 'service' ? { Incident: ID } : { Node, Check: CheckID };
-    const body = { ...target, By: author(), ...(Comment && { Comment }) };
-    await change<Acknowledgement>(`/v1/notify/${action}${action === 'ack' ? '?first' : ''}`, { body }).then(
-      ({ By }) => {
-        if (By !== body.By) failure = refusal(`${By} has acknowledged it before you.`);
-      },
-      (error: unknown) => {
-        // Without an answer, each further problem would wait as long.
-        if (!(error instanceof ApiError)) throw error;
-        failure = error;
-      },
-    );
+  for (const { ID, Kind, Node, CheckID } of sorted) {
+    await send(Kind === 'service' ? { Incident: ID } : { Node, Check: CheckID }).catch((error: unknown) => {
+      // Without an answer, each further problem would wait as long.
+      if (!(error instanceof ApiError)) throw error;
+      failure = error;
+    });
   }
   if (failure) throw failure;
 }

@@ -3,6 +3,14 @@ import * as z from 'zod';
 import { count, text, texts } from './fields.ts';
 import type { JsonOf } from './operation.ts';
 
+export const acknowledgement = z.object({
+  By: text,
+  Comment: text.exactOptional(),
+  Receiver: text
+    .exactOptional()
+    .describe('Set if it came through the link of this receiver, and stops only the routes that name it.'),
+});
+
 export const problem = z.object({
   ID: text,
   Kind: z.enum(['check', 'node', 'service', 'server']),
@@ -44,7 +52,14 @@ export const problem = z.object({
     .object({ Reason: text, Text: text })
     .nullable()
     .describe('Why a notification is not sent, or not yet.'),
-  AcknowledgedBy: text,
-  Comment: text.exactOptional().describe('The newest comment of an acknowledgement.'),
+  AcknowledgedBy: text.describe(
+    "One of the `Acknowledgements`; '' if these leave a receiver that is still reminded or escalated to.",
+  ),
+  Comment: text.exactOptional().describe('The newest comment, which is that of `AcknowledgedBy`.'),
+  Acknowledgements: z
+    .array(acknowledgement)
+    .readonly()
+    .exactOptional()
+    .describe('One for each person, oldest first. Absent if there is none.'),
 });
 export type ApiProblem = JsonOf<typeof problem>;

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 
 import { boundedComment } from '../bounded.ts';
+import type { ListedAcknowledgement, Problem } from './problems.ts';
 import { call } from './wire.ts';
 
 const target = {
@@ -11,6 +12,8 @@ const target = {
   by: z.string().min(1).max(256),
 };
 const signature = z.string().max(256);
+/** The receiver that a link names. */
+const receiver = z.string().max(256).exactOptional();
 
 /** What the acknowledgement link in a notification is about. */
 export interface LinkedProblems {
@@ -22,7 +25,15 @@ export interface LinkedProblems {
   readonly acknowledgedBy: readonly string[];
   /** The title of the newest notification, or '' if the servers no longer have it. */
   readonly lastTitle: string;
+  /** Set if the link stops only the routes that name this receiver. */
+  readonly limitedTo?: string;
+  /** Set if one more person can acknowledge through the link. */
+  readonly takesMore?: boolean;
 }
+
+/** An acknowledgement that a release has ended, with its problem. */
+export type EndedAcknowledgement = ListedAcknowledgement &
+  Pick<Problem, 'id' | 'node' | 'check' | 'serviceName'>;
 
 export const acknowledgementRpc = {
   /**
@@ -34,17 +45,23 @@ export const acknowledgementRpc = {
     z.object({
       ...target,
       signature: signature.nullable(),
+      receiver,
       comment: boundedComment.exactOptional(),
       keepsEarlier: z.boolean().exactOptional(),
     }),
   ).returns<{
     by: string;
   }>(),
-  /** Ends an acknowledgement. Returns the number of released problems, which is 0 if none was acknowledged. */
-  'notify.release': call(z.object(target)).returns<{ released: number }>(),
+  /** Ends all acknowledgements of a problem. `released` counts the problems, and is 0 if none was acknowledged. */
+  'notify.release': call(z.object(target)).returns<{
+    released: number;
+    ended?: readonly EndedAcknowledgement[];
+  }>(),
   /** Writes the event `note.added`, and returns its offset. `node` and `service` may be ''. */
   'note.add': call(
     z.object({ text: boundedComment, node: target.node, service: target.node, by: z.string().max(256) }),
   ).returns<{ offset: number }>(),
-  'notify.readLink': call(z.object({ incident: target.incident, signature })).returns<LinkedProblems>(),
+  'notify.readLink': call(
+    z.object({ incident: target.incident, signature, receiver }),
+  ).returns<LinkedProblems>(),
 };

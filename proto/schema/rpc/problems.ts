@@ -137,6 +137,12 @@ export interface Problem extends ProblemSubject {
   readonly ended: { readonly atWallMs: number; readonly status: string; readonly output: string } | null;
 }
 
+export interface ListedAcknowledgement {
+  readonly by: string;
+  readonly comment?: string;
+  readonly receiver?: string;
+}
+
 /** Who was notified of a problem, or why nobody was. */
 export interface ProblemNotifications {
   /** The title of its notification. Set for a target, cron job, site or service. */
@@ -157,10 +163,15 @@ export interface ProblemNotifications {
     /** The reason as text for people. */
     readonly text: string;
   } | null;
-  /** Who has acknowledged the problem, or '' if nobody has. */
+  /**
+   * Who has acknowledged the problem, or '' if a receiver is left for which nobody has. Of several people, it is
+   * the one with the newest comment, or else the newest one.
+   */
   readonly acknowledgedBy: string;
   /** The comment of that acknowledgement. */
   readonly comment?: string;
+  /** All acknowledgements, oldest first. One with a `receiver` stops only the routes that name it. */
+  readonly acknowledgements?: readonly ListedAcknowledgement[];
   /**
    * Whether the problem needs no action now, because its node, service or check is starting, stopping,
    * silenced or in maintenance.

@@ -10,12 +10,13 @@ import type { ProblemGroup } from '../../../proto/schema/lists.ts';
 import type { NodeKind } from '../../../proto/schema/node-kind.ts';
 import type { ListedProblem, ProblemList } from '../../../proto/schema/rpc/problems.ts';
 import { isoTime } from '../../../proto/time/iso-time.ts';
+import type { ShownAcknowledgement } from '../../../proto/wording/acknowledgements.ts';
 import {
   type CountedProblem,
   combineProblems,
   countProblems,
   notificationsJson,
-  notifiedText,
+  receiversText,
 } from '../../../proto/wording/problem-summary.ts';
 import { pairs } from './hosts.ts';
 import { byName, cutText } from './page.ts';
@@ -53,6 +54,7 @@ const unrelatedGroupMin = 10;
 const pauseMsMax = 5 * 60_000;
 const servicesMax = 8;
 const firstNodesMax = 5;
+const acknowledgementsMax = 20;
 const notificationsMax = 3;
 
 /**
@@ -192,12 +194,16 @@ function* describeGroup({ key, members: problems }: Entry, nodeOf: NodeLookup): 
   let shared = pairs(nodeOf(problems[0]!.node).meta);
   const services = new Set<string>();
   const notifications = new Map<string, number>();
+  const given = new Map<string, ShownAcknowledgement & { Count: number }>();
   let unacknowledged = 0;
   yield* forEachSliced(problems, (problem) => {
     const node = nodeOf(problem.node);
     shared = shared.filter((pair) => pairs(node.meta).includes(pair));
     for (const name of problem.serviceName === '' ? node.services : [problem.serviceName]) services.add(name);
-    const text = notifiedText(notificationsJson(problem));
+    const json = notificationsJson(problem);
+    for (const each of json.Acknowledgements ?? [])
+      given.getOrInsert(JSON.stringify(each), { ...each, Count: 0 }).Count += 1;
+    const text = receiversText(json);
     notifications.set(text, (notifications.get(text) ?? 0) + 1);
     if (problem.acknowledgedBy === '') unacknowledged += 1;
   });
@@ -217,5 +223,8 @@ function* describeGroup({ key, members: problems }: Entry, nodeOf: NodeLookup): 
       .slice(0, notificationsMax)
       .map(([Text, Count]) => ({ Text, Count })),
     Unacknowledged: unacknowledged,
+    ...(given.size > 0 && {
+      Acknowledgements: [...given.values()].sort((a, b) => b.Count - a.Count).slice(0, acknowledgementsMax),
+    }),
   };
 }

@@ -15,6 +15,7 @@ import type { Now } from '../now.ts';
 import { never } from '../now.ts';
 import { rejectedIn, undeliveredIn } from '../records/undelivered.ts';
 import { listedTitle } from '../word/node-facts.ts';
+import { leadingOf } from './alerts/acknowledgement.ts';
 import { hasFurtherFinding } from './alerts/warnings.ts';
 import { forecastOf, previewInput } from './preview.ts';
 import { suppressionOf } from './reasons/list.ts';
@@ -59,9 +60,9 @@ export function* notificationsOf(
   const before = { problems: known, incidents, progress, flap };
   const pass = new Pass(previewInput(state, config, now), before, suppressionOf);
   return (problem) => {
-    const { by = '', comment } = pass.acknowledgement(problem) ?? {};
+    const acknowledged = acknowledgedOf(pass, problem);
     if (isBrief)
-      return { notified: [], withheld: null, acknowledgedBy: by, isExpected: isExpected(pass, problem) };
+      return { notified: [], withheld: null, ...acknowledged, isExpected: isExpected(pass, problem) };
     const notified = new Set<string>();
     const waiting = new Set<string>();
     const rejecting = new Set<string>();
@@ -88,11 +89,22 @@ export function* notificationsOf(
       ...listedTitle(state.catalog, problem),
       notified: [...notified].sort(),
       withheld,
-      acknowledgedBy: by,
-      ...(comment !== undefined && { comment }),
+      ...acknowledged,
       isExpected: isExpected(pass, problem),
     };
   };
+}
+
+/** A problem counts as acknowledged only if no receiver is left that is reminded of it or escalated to. */
+function acknowledgedOf(pass: Pass, problem: Problem) {
+  const acknowledgements = pass.acknowledgements(problem);
+  if (acknowledgements.length === 0) return { acknowledgedBy: '' };
+  const general = acknowledgements.filter(({ receiver }) => receiver === undefined);
+  const isStopped = ({ receiver }: Recipient) => pass.isAcknowledged(problem, receiver);
+  const counted =
+    general.length === 0 && pass.recipients(problem).every(isStopped) ? acknowledgements : general;
+  const { by = '', comment } = leadingOf(counted) ?? {};
+  return { acknowledgedBy: by, ...(comment !== undefined && { comment }), acknowledgements };
 }
 
 /**

@@ -16,7 +16,15 @@ export interface ProblemRecord {
   /** Severity of the problem at the last pass; null if the problem had ended. */
   readonly severity: Severity | null;
   readonly suppressedBy: SuppressionKind | null;
+  /** Whether an acknowledgement stops all routes. */
   readonly isAcknowledged: boolean;
+  /**
+   * The receivers to which an acknowledgement is or was limited. `releasedClusterMs` is null until it ends. For
+   * the routes of such a receiver, this takes the place of the two fields around it.
+   */
+  readonly limited?:
+    | ReadonlyArray<{ readonly receiver: string; readonly releasedClusterMs: number | null }>
+    | undefined;
   /**
    * Earliest cluster time at which the problem may be notified after its suppression or acknowledgement has
    * ended; null if no suppression or acknowledgement of this problem has ended.

@@ -151,6 +151,7 @@ const problemRecord = z.object({
   severity: severity.nullable(),
   suppressedBy: text.nullable() as z.ZodType<ProblemRecord['suppressedBy']>,
   isAcknowledged: flag,
+  limited: list(z.object({ receiver: text, releasedClusterMs: number.nullable() })).optional(),
   releasedClusterMs: number.nullable(),
   parent: text,
   maintenance: text.optional(),

@@ -6,21 +6,31 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 
 /**
  * Returns the signed link that acknowledges the incident without an ACL token, or '' if `pageUrl` or
- * `linkKey` is empty. `pageUrl` must not end with a slash. `receiver` only names who acknowledges, like the
- * name that a person types, and so is not signed.
+ * `linkKey` is empty. `pageUrl` must not end with a slash. Receivers can share the id of an incident, so a
+ * limited link also signs its receiver. Its holder could otherwise put another name into it.
  */
-export function ackUrl(pageUrl: string, linkKey: string, incident: string, receiver = ''): string {
+export function ackUrl(
+  pageUrl: string,
+  linkKey: string,
+  incident: string,
+  receiver = '',
+  isLimited = false,
+): string {
   if (pageUrl === '' || linkKey === '') return '';
-  const query = new URLSearchParams({ incident, receiver, signature: signatureOf(linkKey, incident) });
-  return `${pageUrl}/v1/notify/ack?${query}`;
+  const signature = signatureOf(linkKey, incident, isLimited ? receiver : undefined);
+  return `${pageUrl}/v1/notify/ack?${new URLSearchParams({ incident, receiver, signature })}`;
 }
 
-export function isSigned(linkKey: string, incident: string, signature: string): boolean {
-  const expected = Buffer.from(signatureOf(linkKey, incident));
+/** `receiver` is that of a limited link. */
+export function isSigned(linkKey: string, incident: string, signature: string, receiver?: string): boolean {
+  const expected = Buffer.from(signatureOf(linkKey, incident, receiver));
   const given = Buffer.from(signature);
   return linkKey !== '' && given.length === expected.length && timingSafeEqual(given, expected);
 }
 
-function signatureOf(linkKey: string, incident: string): string {
-  return createHmac('sha256', linkKey).update(`rollcall acknowledge\n${incident}`).digest('base64url');
+function signatureOf(linkKey: string, incident: string, receiver: string | undefined): string {
+  const scope = receiver === undefined ? '' : ` for ${receiver}`;
+  return createHmac('sha256', linkKey)
+    .update(`rollcall acknowledge${scope}\n${incident}`)
+    .digest('base64url');
 }

@@ -105,20 +105,42 @@ export function overText(problems: readonly Problem[]): string {
   return `This was over before it could be notified${length}`;
 }
 
-/** Says who has released one of these problems, which explains why a receiver hears of it again. */
-export function releaseLines({ acknowledgements }: Readonly<State>, problems: readonly Problem[]): string[] {
-  const names = problems.flatMap(({ key, severityOffset }) => {
-    const release = acknowledgements.get(releaseKey(key));
-    return release !== undefined && release.offset > severityOffset ? release.by : [];
+/**
+ * Says who has released one of these problems, which explains why a receiver hears of it again. It names only
+ * the acknowledgements that concerned the receiver, because the others may be those of another customer.
+ */
+export function releaseLines(
+  { acknowledgements }: Readonly<State>,
+  problems: readonly Problem[],
+  concerns: (ended: Pick<Acknowledgement, 'receiver'>, problem: Problem) => boolean,
+): string[] {
+  const lines = problems.flatMap((problem) => {
+    const release = acknowledgements.get(releaseKey(problem.key));
+    if (release === undefined || release.offset <= problem.severityOffset) return [];
+    const names = release.ended?.filter((each) => concerns(each, problem)).map(({ by }) => by);
+    if (names?.length === 0) return [];
+    const whose = names?.some((by) => by !== release.by) ? ` by ${joinNames([...new Set(names)])}` : '';
+    return `Acknowledgement${whose} released by ${release.by}`;
   });
-  return names.length === 0 ? [] : [`Acknowledgement released by ${joinNames([...new Set(names)])}`];
+  return [...new Set(lines)].slice(0, notesMax);
 }
 
 /** Returns the newest three different comments of these acknowledgements. */
-export function commentLines(all: ReadonlyArray<Acknowledgement | undefined>): string[] {
-  const sorted = all.filter((each) => each !== undefined).sort((a, b) => b.offset - a.offset);
-  const lines = sorted.map(({ by, comment }) => `Comment by ${by}: ${comment}`);
+export function commentLines(all: readonly Acknowledgement[]): string[] {
+  const lines = all
+    .toSorted((a, b) => b.offset - a.offset)
+    .map(({ by, comment }) => `Comment by ${by}: ${comment}`);
   return [...new Set(lines)].slice(0, notesMax);
+}
+
+/** Names the newest three acknowledgements that stop only the routes of another receiver. */
+export function limitedLines(all: readonly Acknowledgement[]): string[] {
+  const lines = all.flatMap(({ by, receiver, comment }) =>
+    receiver === undefined
+      ? []
+      : `Seen by ${by}, whose acknowledgement holds only for ${receiver}${comment ? `: ${comment}` : ''}`,
+  );
+  return lines.slice(-notesMax);
 }
 
 /** Returns up to three different notes of the checks. A note that not all of them have says whose it is. */

@@ -4,6 +4,7 @@
  * have changed in between.
  */
 
+import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { type Alert, alertsMax, type Notification, phaseOf } from '../notification.ts';
@@ -15,6 +16,8 @@ import { type Content, renderText, renderTitle } from './templates.ts';
 interface Sender {
   readonly logId: string;
   readonly linkKey: string;
+  /** Whether the link of a receiver that may not read names is limited to that receiver. */
+  readonly limitsLinks?: boolean;
   readonly path?: string;
   /** Without a catalog, every node is worded as a host. */
   readonly catalog?: Catalog;
@@ -23,7 +26,7 @@ interface Sender {
 export function notificationOf(
   queued: QueuedNotification,
   config: NotifyConfig,
-  { logId, linkKey, path, catalog }: Sender,
+  { logId, linkKey, limitsLinks, path, catalog }: Sender,
 ): Notification {
   const { sequence: _, lane: __, createdWallMs, epoch, open, hasNoAckLink, ...said } = queued;
   const { receiver, incident, number } = queued;
@@ -31,12 +34,13 @@ export function notificationOf(
   const alerts = queued.alerts.map(withFacts);
   const url = config.pageUrl === '' ? '' : `${config.pageUrl}${path ?? pathOf(alerts)}`;
   const canBeTaken = phaseOf(queued.kind) === 'firing' && queued.kind !== 'summary' && !hasNoAckLink;
+  const isLimited = limitsLinks === true && url !== '' && !generalReceivers(config).has(receiver);
   const content = {
     ...said,
     alerts: alerts.slice(0, alertsMax),
     ...(config.timezone && { timezone: config.timezone }),
     url,
-    ackUrl: canBeTaken ? ackUrl(config.pageUrl, linkKey, incident, receiver) : '',
+    ackUrl: canBeTaken ? ackUrl(config.pageUrl, linkKey, incident, receiver, isLimited) : '',
   };
   const texts = (of: Content) => ({
     title: renderTitle(of, config.templates, createdWallMs),

@@ -10,14 +10,16 @@ import type { LinkedProblems } from '../../../../proto/schema/rpc/acknowledgemen
 import { commentLengthMax } from '../../../../proto/text/comment.ts';
 import { type ApiResponse, text } from '../response.ts';
 
-export function problemPage({ problems, total, acknowledgedBy, lastTitle }: LinkedProblems): ApiResponse {
+/** `storedComment` is the comment that the person has just sent. A link never shows the comments of others. */
+export function problemPage(linked: LinkedProblems, storedComment: string): ApiResponse {
+  const { problems, total, acknowledgedBy, lastTitle } = linked;
   const [first] = problems;
   if (first === undefined) {
     const last = lastTitle && `<p>The last message was: <b>${escapeHtml(lastTitle)}</b></p>`;
     const reason = '<p>The problem has ended, or a newer message has replaced this one.</p>';
     return page(200, 'Nothing to acknowledge', reason + last + overviewLink());
   }
-  const action = acknowledgedBy.length === 0 ? form(total) : confirmation(acknowledgedBy);
+  const action = acknowledgedBy.length === 0 ? invitation(linked) : confirmation(linked, storedComment);
   if (total === 1) return page(200, first.title, `${action}<p>${link(first.path, 'Open the problem')}</p>`);
   const items = problems.map(({ path, title }) => `<li>${link(path, title)}</li>`);
   if (total > problems.length) items.push(`<li>${link('/ui', `${total - problems.length} more`)}</li>`);
@@ -30,19 +32,35 @@ export function errorPage(error: unknown): ApiResponse {
   return page(error.status, 'That did not work', `<p>${escapeHtml(error.message)}</p>${overviewLink()}`);
 }
 
-function form(total: number): string {
-  return `<form method="post">
-<p>Tell the others that you are working on this. Reminders and escalation then stop.</p>
-<label>Your name <input name="by" maxlength="100" required autocomplete="name"></label>
-<label>Comment (optional) <input name="comment" maxlength="${commentLengthMax}" autocomplete="off"></label>
-<button>${total === 1 ? 'Acknowledge' : `Acknowledge all ${total}`}</button>
-</form>
-<script>${script}</script>`;
+function invitation({ total, limitedTo }: LinkedProblems): string {
+  const effect =
+    limitedTo === undefined ? 'Reminders and escalation then stop.' : `This stops ${limitText(limitedTo)}`;
+  return `<p>Let the others know that you are working on this. ${effect}</p>
+${form(total === 1 ? 'Acknowledge' : `Acknowledge all ${total}`)}`;
 }
 
-function confirmation(names: readonly string[]): string {
-  return `<p class="acknowledged">Acknowledged by ${escapeHtml(names.join(', '))}</p>
-<p>Reminders and escalation have stopped. To undo this, open the problem and press <b>Release</b>.</p>`;
+function confirmation({ acknowledgedBy, limitedTo, takesMore }: LinkedProblems, comment: string): string {
+  const effect =
+    limitedTo === undefined
+      ? 'Reminders and escalation have stopped. To undo this, open the problem and press <b>Release</b>.'
+      : `This link stops ${limitText(limitedTo)}`;
+  return `<p class="acknowledged">Acknowledged by ${escapeHtml(acknowledgedBy.join(', '))}</p>
+${comment && `<p>Your comment was stored: ${escapeHtml(comment)}</p>`}
+<p>${effect}</p>
+${takesMore ? `<details><summary>Add your name or a comment</summary>${form('Acknowledge too')}</details>` : ''}`;
+}
+
+function limitText(receiver: string): string {
+  return `only the reminders and the escalation of the routes that name <b>${escapeHtml(receiver)}</b>. Receivers of other routes are still notified.`;
+}
+
+function form(label: string): string {
+  return `<form method="post">
+<label>Your name <input name="by" maxlength="100" required autocomplete="name"></label>
+<label>Comment (optional) <input name="comment" maxlength="${commentLengthMax}" autocomplete="off"></label>
+<button>${label}</button>
+</form>
+<script>${script}</script>`;
 }
 
 /** The address is relative, because a proxy may serve rollcall below any path. */
@@ -69,7 +87,8 @@ main:has(.acknowledged) { border-left: 5px solid var(--link) }
 h1 { font-size: 1.45rem; line-height: 1.25 }
 ul { padding-left: 1.2rem }
 li { margin: .5rem 0 }
-a, .acknowledged { color: var(--link) }
+a, summary, .acknowledged { color: var(--link) }
+summary { padding: .6rem 0; cursor: pointer }
 header, button, .acknowledged { font-weight: 700 }
 input, button { box-sizing: border-box; width: 100%; margin: .2rem 0 .8rem; padding: .8rem; font-size: 1rem;
   border: 1px solid #888; border-radius: .4rem }

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { count, optionalText, text } from '../../../../proto/schema/api/fields.ts';
 import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
+import { acknowledgement as given } from '../../../../proto/schema/api/problem.ts';
 
 export const incidentAck = z.strictObject({
   incident: optionalText,
@@ -22,6 +23,16 @@ export type Acknowledgement = JsonOf<typeof acknowledgement>;
 
 export const release = target.extend({
   Released: count.describe('Number of released problems; 0 if none was acknowledged.'),
+  Ended: z
+    .array(
+      given.extend({
+        Problem: text.describe('The id of its problem.'),
+        Node: text,
+        Check: text,
+        ServiceName: text,
+      }),
+    )
+    .describe('The acknowledgements that have ended.'),
 });
 export type Release = JsonOf<typeof release>;
 

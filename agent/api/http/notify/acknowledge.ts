@@ -8,6 +8,7 @@ import { requireSilencing, silencePermissions } from '../../../../proto/acl/on-c
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { commentOf } from '../../../../proto/text/comment.ts';
+import { acknowledgementJson } from '../../../../proto/wording/problem-summary.ts';
 import { authorOf } from '../access/user-name.ts';
 import { parseBody } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
@@ -50,7 +51,7 @@ export const ackRoutes = defineRoutes(schemas, {
   },
   'PUT /v1/notify/ack': {
     summary:
-      "Acknowledges a problem, to say that somebody is working on it. No more reminders are sent for that problem. Only `operator:write` lets `By` replace a token's name.",
+      "Acknowledges a problem, to say that somebody is working on it. No more reminders are sent for that problem. Each person has an acknowledgement and a comment of their own. Only `operator:write` lets `By` replace a token's name.",
     access: { inHandler: silencePermissions },
     query: {
       first:
@@ -62,7 +63,7 @@ export const ackRoutes = defineRoutes(schemas, {
   },
   'PUT /v1/notify/release': {
     summary:
-      'Releases an acknowledged problem. The problem is notified again, and its reminders and escalation resume.',
+      'Releases an acknowledged problem. The problem is notified again, and its reminders and escalation resume. The answer lists the acknowledgements that have ended.',
     access: { inHandler: silencePermissions },
     body: 'incidentAck',
     answer: 'release',
@@ -110,8 +111,15 @@ async function acknowledge(
 
 async function release(request: ApiRequest, context: RouteContext): Promise<ApiResponse<Release>> {
   const { incident, node, check, by } = await parseTarget(request, context, 'incidentAck');
-  const { released } = await context.rpc.call('notify.release', { incident, node, check, by });
-  return json({ Incident: incident, Node: node, Check: check, By: by, Released: released });
+  const { released, ended = [] } = await context.rpc.call('notify.release', { incident, node, check, by });
+  const Ended = ended.map((each) => ({
+    ...acknowledgementJson(each),
+    Problem: each.id,
+    Node: each.node,
+    Check: each.check,
+    ServiceName: each.serviceName,
+  }));
+  return json({ Incident: incident, Node: node, Check: check, By: by, Released: released, Ended });
 }
 
 /** Parses the body `{"Incident": ID, "By": NAME}`, which may have `Node` and `Check` instead of `Incident`. */
@@ -151,19 +159,27 @@ async function acknowledgeByLink(request: ApiRequest, context: RouteContext): Pr
       by,
       ...(comment && { comment }),
     });
-    return await showPage(request, context);
+    return await showPage(request, context, comment);
   } catch (error) {
     if (!isExpected(error, 'NOT_FOUND')) throw error;
     return { ...(await showPage(request, context)), status: error.status };
   }
 }
 
-async function showPage(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
-  return problemPage(await rpc.call('notify.readLink', linkOf(request)));
+async function showPage(
+  request: ApiRequest,
+  { rpc }: RouteContext,
+  storedComment = '',
+): Promise<ApiResponse> {
+  return problemPage(await rpc.call('notify.readLink', linkOf(request)), storedComment);
 }
 
-function linkOf(request: ApiRequest): { incident: string; signature: string } {
-  const link = { incident: request.get('incident'), signature: request.get('signature') };
+function linkOf(request: ApiRequest): { incident: string; signature: string; receiver: string } {
+  const link = {
+    incident: request.get('incident'),
+    signature: request.get('signature'),
+    receiver: request.get('receiver'),
+  };
   if (link.incident !== '' && link.signature !== '') return link;
   throw new ExpectedError('BAD_REQUEST', 'This link is not complete.');
 }

@@ -4,9 +4,17 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { hasOnlyChecks } from '../../../../proto/schema/node-kind.ts';
+import type { EndedAcknowledgement } from '../../../../proto/schema/rpc/acknowledgements.ts';
 import type { ListedProblem } from '../../../../proto/schema/rpc/problems.ts';
 import { storedCheckId } from '../../../../proto/wording/plain-words.ts';
-import { type AckTarget, incidentAlerts, releasedMax } from '../../../state/fsm/problems/acknowledgements.ts';
+import { ruleOf } from '../../../state/fsm/former-rules.ts';
+import {
+  type AckTarget,
+  incidentAlerts,
+  keepsEachAcknowledgement,
+  perRowMax,
+  releasedMax,
+} from '../../../state/fsm/problems/acknowledgements.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import type { MethodRequest } from '../method.ts';
 import { authorOf } from './definitions.ts';
@@ -16,7 +24,7 @@ import { readProblems } from './problems.ts';
 export async function release(
   { by: given, ...target }: ParamsOf<'notify.release'>,
   request: MethodRequest,
-): Promise<{ released: number }> {
+): Promise<{ released: number; ended: EndedAcknowledgement[] }> {
   const { fsm, raftNode } = request.consensus;
   const { problems } = await readProblems(request, ({ kind }) => kind !== 'server', {
     access: fullAccess,
@@ -29,16 +37,24 @@ export async function release(
     const name = target.incident || [target.node, target.check].filter(Boolean).join('/');
     throw new ExpectedError('NOT_FOUND', `There is nothing to release: no open problem is named ${name}`);
   }
-  const all = keysToRelease(named, problems);
+  const all = problemsToRelease(named, problems);
   const { by, token } = authorOf(request, given);
-  for (let at = 0; at < all.length; at += releasedMax)
+  const endedOf = ({ acknowledgements = [] }: ListedProblem) =>
+    acknowledgements.slice(-perRowMax).map(({ by, receiver }) => ({ by, ...(receiver && { receiver }) }));
+  for (let at = 0; at < all.length; at += releasedMax) {
+    const some = all.slice(at, at + releasedMax);
     await raftNode.propose({
       kind: 'notify.release',
-      keys: all.slice(at, at + releasedMax),
+      keys: some.map(({ key }) => key),
       by,
       token,
+      ...(ruleOf(fsm.state, keepsEachAcknowledgement)() && { ended: some.map(endedOf) }),
     });
-  return { released: all.length };
+  }
+  const ended = all.flatMap(({ id, node, check, serviceName, acknowledgements = [] }) =>
+    acknowledgements.map((each) => ({ ...each, id, node, check, serviceName })),
+  );
+  return { released: all.length, ended };
 }
 
 function namedProblems(
@@ -56,12 +72,12 @@ function namedProblems(
 }
 
 /**
- * Returns the keys of the acknowledged problems among `named` and among their effects, such as the service of
+ * Returns the acknowledged problems among `named` and among their effects, such as the service of
  * a check or the hosts of a site. A receiver may know only the effect, and would otherwise hear nothing.
  */
-function keysToRelease(named: readonly ListedProblem[], open: readonly ListedProblem[]): string[] {
+function problemsToRelease(named: readonly ListedProblem[], open: readonly ListedProblem[]): ListedProblem[] {
   const acknowledged = new Set(
-    open.filter(({ acknowledgedBy }) => acknowledgedBy !== '').map(({ key }) => key),
+    open.filter(({ acknowledgements }) => acknowledgements !== undefined).map(({ key }) => key),
   );
   const keys = new Set(named.map(({ key }) => key));
   for (const { kind, causes } of named) {
@@ -69,7 +85,7 @@ function keysToRelease(named: readonly ListedProblem[], open: readonly ListedPro
     if (kind === 'service' && causes.every((key) => acknowledged.has(key) && !keys.has(key)))
       for (const key of causes) keys.add(key);
   }
-  return open
-    .filter(({ key, causes }) => acknowledged.has(key) && [key, ...causes].some((each) => keys.has(each)))
-    .map(({ key }) => key);
+  return open.filter(
+    ({ key, causes }) => acknowledged.has(key) && [key, ...causes].some((each) => keys.has(each)),
+  );
 }

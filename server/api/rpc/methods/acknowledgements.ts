@@ -18,7 +18,7 @@ import { type AckTarget, incidentAlerts } from '../../../state/fsm/problems/ackn
 import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead } from '../method.ts';
-import { acknowledgedByLink, readLink, requireSignature } from './ack-link.ts';
+import { earlierPerson, readLink, targetOfLink } from './ack-link.ts';
 import { release } from './ack-release.ts';
 import { authorOf, proposeAs } from './definitions.ts';
 import { withFlapping } from './flapping.ts';
@@ -33,13 +33,16 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
     },
     ...idempotentWrite,
     readBarrier: 'default',
-    handle: async ({ signature, keepsEarlier, ...params }, request) => {
+    handle: async ({ signature, receiver: named = '', keepsEarlier, ...params }, request) => {
       const { consensus, caller, context } = request;
       const { by, token } = signature === null ? authorOf(request, params.by) : { ...params, token: '' };
-      const body = { ...params, by, ...(token !== '' && { token }) };
+      const { receiver } =
+        signature === null
+          ? {}
+          : targetOfLink(request, { incident: params.incident, signature, receiver: named });
+      const body = { ...params, by, ...(token !== '' && { token }), ...(receiver && { receiver }) };
       const { raftNode, fsm } = consensus;
       if (storedCheckId(body.check) === serfHealth) body.check = '';
-      if (signature !== null) requireSignature(fsm.state, body.incident, signature);
       const failing = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
         body.incident === '' ? subject.node === body.node : id === body.incident,
       );
@@ -77,28 +80,21 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
         );
         throw noProblemError(fsm.state, body, readable);
       }
-      if (problem === undefined && incidentAlerts(fsm.state, body.incident) === null)
+      if (problem === undefined && incidentAlerts(fsm.state, body.incident, receiver) === null)
         throw new ExpectedError(
           'NOT_FOUND',
           `No open problem ${body.incident}: it has ended, or the id is wrong`,
         );
-      // A link needs no token, so it writes only if there is something new to acknowledge.
-      const known = signature === null ? '' : acknowledgedByLink(fsm.state, body.incident);
-      if (known !== '') {
-        if ([undefined, fsm.state.acknowledgements.get(body.incident)?.comment].includes(body.comment))
-          return { by: known };
-        throw new ExpectedError(
-          'BAD_REQUEST',
-          `${known} has already acknowledged this, so your comment was not stored. Open the problem to add it: ${body.comment}`,
-          { status: 409 },
-        );
-      }
       return oneAtATime(request, `acknowledge ${problem?.key ?? body.incident}`, async () => {
+        const known = signature === null ? null : earlierPerson(fsm.state, body);
+        if (known !== null) return { by: known };
         if (keepsEarlier && problem !== undefined) {
           const now = { clusterMs: raftNode.clusterMs, wallMs: context.clock.wallMs() };
           const work = notificationsOf(fsm.state, [problem], context.notify.config(), now, false, true);
-          const { acknowledgedBy } = (await runSliced(context.clock, work))(problem);
-          if (![by, ''].includes(acknowledgedBy)) return { by: acknowledgedBy };
+          const { acknowledgements = [] } = (await runSliced(context.clock, work))(problem);
+          // A limited acknowledgement does not say that a colleague is working on the problem.
+          const names = acknowledgements.flatMap((each) => (each.receiver === undefined ? each.by : []));
+          if (names.length > 0 && !names.includes(by)) return { by: names[0]! };
         }
         await raftNode.propose({ kind: 'notify.acknowledge', ...body });
         return { by };

@@ -1,32 +1,33 @@
 /**
- * Decides whether an acknowledgement still applies to a problem.
+ * Decides which acknowledgements still apply to a problem, and which routes they stop.
  *
  * The comment of an acknowledgement goes only to the receivers that get everything.
  */
 
+import { receiversIn } from '../../../../proto/schema/notify/routes.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import {
   type Acknowledgement,
-  ackKey,
+  type AckTarget,
   releasedOffset,
+  storedAcknowledgements,
 } from '../../../state/fsm/problems/acknowledgements.ts';
 import type { State } from '../../../state/fsm/state.ts';
+import type { Recipient } from '../routing/routing.ts';
 
 /**
- * Returns the acknowledgement of the problem, or of an incident that contains it, or null if there is none.
- * Of several, it is the one with the newest comment. An acknowledgement ends when the severity changes. It also ends
- * when the check or node recovers and fails again, unless it is flapping or the end of its warning was not
- * told yet, when a warning is told with a further finding, when somebody releases the problem, and when
- * history is lost.
+ * Returns the acknowledgements of the problem and of the incidents that contain it. An acknowledgement ends
+ * when the severity changes. It also ends when the check or node recovers and fails again, unless it is
+ * flapping or the end of its warning was not told yet, when a warning is told with a further finding, when
+ * somebody releases the problem, and when history is lost.
  */
-export function acknowledgementOf(
+export function acknowledgementsOf(
   { acknowledgements, lostHistory }: Readonly<State>,
   problem: Problem,
-  entries: ReadonlyArray<{ readonly incident: Pick<Incident, 'id'>; readonly told: ToldAlert }>,
+  entries: ReadonlyArray<{ readonly incident: Pick<Incident, 'id' | 'receiver'>; readonly told: ToldAlert }>,
   isFlapping: (told: ToldAlert) => boolean,
-): Acknowledgement | null {
-  if (acknowledgements.size === 0) return null;
+): Acknowledgement[] {
   const flapping = entries.filter(
     ({ told }) =>
       told.flapping !== 'no' &&
@@ -55,22 +56,58 @@ export function acknowledgementOf(
     ),
     ...warnings.map(({ told }) => (told.warning!.addedClusterMs === null ? 0 : told.notifiedOffset)),
   );
-  const by = (key: string, afterOffset = 0) => {
-    const found = acknowledgements.get(key);
-    return found !== undefined &&
-      found.offset >= fromOffset &&
-      found.offset > Math.max(afterOffset, endedOffset)
-      ? [found]
-      : [];
-  };
-  const found = [
-    by(problem.id),
-    by(ackKey({ incident: '', node: problem.node, check: problem.check })),
-    ...entries.map(({ incident, told }) => by(incident.id, told.notifiedOffset)),
-  ].flat();
-  return newestComment(found) ?? found[0] ?? null;
+  const of = (target: Partial<AckTarget>, afterOffset = 0) =>
+    storedAcknowledgements({ acknowledgements }, { incident: '', node: '', check: '', ...target }).filter(
+      ({ offset }) => offset >= fromOffset && offset > Math.max(afterOffset, endedOffset),
+    );
+  return [
+    ...of({ incident: problem.id }),
+    ...of({ node: problem.node, check: problem.check }),
+    ...entries.flatMap(({ incident: { id, receiver }, told }) => [
+      ...of({ incident: id }, told.notifiedOffset),
+      ...of({ incident: id, receiver }, told.notifiedOffset),
+    ]),
+  ];
 }
 
-export function newestComment(all: readonly Acknowledgement[]): Acknowledgement | undefined {
-  return all.filter(({ comment }) => comment !== undefined).sort((a, b) => b.offset - a.offset)[0];
+/** Returns the acknowledgements of a service's causes that stop their routes for every cause. */
+export function sharedByAll(ofCauses: readonly Acknowledgement[][]): Acknowledgement[] {
+  const isShared = (receiver: string | undefined) =>
+    ofCauses.every((all) => all.some((each) => each.receiver === undefined || each.receiver === receiver));
+  return [...Map.groupBy(ofCauses.flat(), ({ receiver }) => receiver)].flatMap(([receiver, all]) =>
+    isShared(receiver) ? all : [],
+  );
+}
+
+/** Returns the newest acknowledgement of each person, or the newest with a comment. The oldest comes first. */
+export function oneForEachPerson(all: readonly Acknowledgement[]): Acknowledgement[] {
+  const byPerson = Map.groupBy(all, ({ by, receiver }) => `${receiver ?? ''}/${by}`);
+  return [...byPerson.values()].map((own) => leadingOf(own)!).sort((a, b) => a.offset - b.offset);
+}
+
+/** Returns the acknowledgement with the newest comment, or else the newest one. */
+export function leadingOf(all: readonly Acknowledgement[]): Acknowledgement | undefined {
+  const sorted = all.toSorted((a, b) => b.offset - a.offset);
+  return sorted.find(({ comment }) => comment !== undefined) ?? sorted[0];
+}
+
+/**
+ * Whether an acknowledgement stops the route of a recipient. One that is limited to a receiver stops the
+ * written routes that name it. All receivers share the default routes, so there it stops only that receiver.
+ */
+export function stops({ receiver }: Pick<Acknowledgement, 'receiver'>, recipient: Recipient): boolean {
+  if (receiver === undefined || receiver === recipient.receiver) return true;
+  return recipient.route.nameable === undefined && receiversIn([recipient.route]).includes(receiver);
+}
+
+/** Leaves out the stopped routes of each receiver that has another route, which then decides alone. */
+export function withoutStopped(
+  recipients: readonly Recipient[],
+  acknowledgements: readonly Acknowledgement[],
+): readonly Recipient[] {
+  const going = recipients.filter((each) => !acknowledgements.some((given) => stops(given, each)));
+  if (going.length === 0 || going.length === recipients.length) return recipients;
+  return recipients.filter(
+    (each) => going.includes(each) || !going.some(({ receiver }) => receiver === each.receiver),
+  );
 }

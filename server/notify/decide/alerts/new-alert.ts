@@ -52,7 +52,7 @@ export function newAlert(
     changedClusterMs: pass.now.clusterMs - (flapping === 'lasting' ? pass.unchangedMs(problem.id) : 0),
     notifiedClusterMs: pass.now.clusterMs,
     notifiedOffset: pass.offset,
-    isAcknowledged: recipient.isInherited === true && pass.acknowledgedBy(problem) !== null,
+    isAcknowledged: recipient.isInherited === true && pass.isAcknowledged(problem, receiver.name),
     flapping,
     notifiesEnd: recipient.route.resolved,
     ...(warning && { warning }),

@@ -16,6 +16,7 @@ import type { Pass } from '../reconcile/pass.ts';
 import { isUnseenAs } from '../reconcile/problem-record.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
 import { defaultDelayMs, groupOf, type Recipient } from '../routing/routing.ts';
+import { stops } from './acknowledgement.ts';
 import { continuesWithNextProblem, isOpen } from './states.ts';
 import { hasFurtherFinding, notePeriod } from './warnings.ts';
 
@@ -179,11 +180,14 @@ function dueOf(
     if (!isCurrent && !isWaiting && !isMissed) continue;
     if (knows(pass, problem, severity, known))
       return { receiver, severity, severityOffset, atClusterMs: same?.atClusterMs ?? -1, isNotified: true };
+    const recipient = pass.recipient(problem, receiver, severity);
     // A problem that was critical only while it was suppressed or acknowledged is not told as critical
     // afterwards.
-    const wasHeld = record?.suppressedBy || (record?.severity === severity && record.isAcknowledged);
+    const wasAcknowledged =
+      record?.isAcknowledged ||
+      record?.limited?.some((each) => each.releasedClusterMs === null && recipient && stops(each, recipient));
+    const wasHeld = record?.suppressedBy || (record?.severity === severity && wasAcknowledged);
     if (severity !== problem.severity && wasHeld) continue;
-    const recipient = pass.recipient(problem, receiver, severity);
     const readyClusterMs = longestWait(pass, problem, severity, recipient).untilClusterMs;
     if (readyClusterMs === never || (!isCurrent && readyClusterMs > clusterMs)) continue;
     const atClusterMs =
@@ -203,6 +207,7 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownAle
   // A warning that has become critical is new. A critical problem that has improved gets a follow-up instead.
   if (told.severity !== severity) return severity === 'warning';
   // The receiver believes that somebody is working on the problem, which is no longer so.
-  if (told.isAcknowledged && problem.ended === null && pass.acknowledgedBy(problem) === null) return false;
+  if (told.isAcknowledged && problem.ended === null && !pass.isAcknowledged(problem, known.incident.receiver))
+    return false;
   return !hasFurtherFinding(pass.record(problem.id)?.warning, told);
 }

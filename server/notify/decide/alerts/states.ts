@@ -86,7 +86,7 @@ export function nextAlert(pass: Pass, receiver: string, told: ToldAlert, change:
     case 'told that it keeps failing':
       return { ...told, flapping: 'lasting' };
     case 'told of the acknowledgement': {
-      const commented = pass.commentFor(problemOf(pass, told), receiver);
+      const commented = pass.commentsFor(problemOf(pass, told), receiver).at(-1);
       return { ...told, isAcknowledged: true, ...(commented && { commentOffset: commented.offset }) };
     }
   }

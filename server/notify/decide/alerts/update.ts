@@ -30,15 +30,15 @@ export function updatedAlert(
   if (!isSame || current !== told.current || isMoved)
     next = nextAlert(pass, name, next, { kind: 'problem changed', current, details });
   if (isMoved) next = nextAlert(pass, name, next, { kind: 'moved', isForPeople });
-  if (staysAcknowledged && next.isAcknowledged && isOpen(next) && needsAttention(pass, next))
+  if (staysAcknowledged && next.isAcknowledged && isOpen(next) && needsAttention(pass, name, next))
     next = nextAlert(pass, name, next, { kind: 'must page again' });
   return next;
 }
 
-/** Whether the problem of an open alert is neither suppressed nor acknowledged. */
-export function needsAttention(pass: Pass, told: ToldAlert): boolean {
+/** Whether the problem of an open alert is neither suppressed nor acknowledged for its receiver. */
+export function needsAttention(pass: Pass, receiver: string, told: ToldAlert): boolean {
   const problem = problemOf(pass, told);
-  return pass.suppression(problem) === null && pass.acknowledgedBy(problem) === null;
+  return pass.suppression(problem) === null && !pass.isAcknowledged(problem, receiver);
 }
 
 /**

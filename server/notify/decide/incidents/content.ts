@@ -15,6 +15,7 @@ import {
   commonMeta,
   heldBackLines,
   kubernetesLines,
+  limitedLines,
   noteLines,
   overText,
   problemLines,
@@ -195,17 +196,20 @@ export function contentWithCauses(
     const direct = pass.recipients(problem).filter((each) => !each.isInherited);
     return direct.some((each) => each.receiver !== eventLogReceiver && isActive(each.route.hours, wallMs));
   };
-  const by = only && alerts[0]!.isAcknowledged ? pass.acknowledgedBy(only) : null;
+  const given = only && alerts[0]!.isAcknowledged ? pass.acknowledgementsFor(only, receiver) : [];
+  const ofOthers =
+    only && !alerts[0]!.isAcknowledged && pass.isGeneral(receiver) ? pass.acknowledgements(only) : [];
   const works = alerts.flatMap(({ problem: id }) => {
     const reason = pass.record(id)?.maintenance;
     return reason !== undefined && pass.problem(id)?.ended === null && isOwn(pass.problem(id)) ? reason : [];
   });
   const context = [
-    ...(by === null ? [] : [by === '' ? 'Acknowledged' : `Acknowledged by ${by}`]),
-    ...(by === null ? [] : commentLines([pass.commentFor(only!, receiver)])),
+    ...(given.length > 0 ? [`Acknowledged by ${joinNames(given.map(({ by }) => by))}`] : []),
+    ...(given.length > 0 ? commentLines(pass.commentsFor(only!, receiver)) : []),
+    ...limitedLines(ofOthers),
     ...(only?.ended ? [overText([only])] : []),
     ...heldBackLines(state.catalog, held),
-    ...releaseLines(state, unacknowledged),
+    ...releaseLines(state, unacknowledged, (ended, problem) => pass.concerns(ended, problem, receiver)),
     ...(isOutdated
       ? ['These details may be out of date, because the servers have lost their latest events']
       : []),

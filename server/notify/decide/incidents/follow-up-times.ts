@@ -47,18 +47,17 @@ export function summaryOf(pass: Pass, incident: IncidentHead, told: ToldAlert): 
   const state = stateOf(told);
   const problem = problemOf(pass, told);
   const active = activeRecipients(pass.recipients(problem), incident.receiver, pass.now.wallMs);
-  const isUnattended = needsAttention(pass, told);
+  const isUnattended = needsAttention(pass, incident.receiver, told);
   const mayBeAcknowledged = state === 'firing' || (state === 'flapping' && !told.isAcknowledged);
   // People acknowledge first, and add what they have found later.
-  const hasNewComment =
-    told.isAcknowledged &&
-    (pass.commentFor(problem, incident.receiver)?.offset ?? 0) > (told.commentOffset ?? 0);
+  const hasNewComment = told.isAcknowledged && pass.commentsFor(problem, incident.receiver, told).length > 0;
   return {
     ...summary,
     recoveryIntervalMs:
       (incident.kind === 'group' && soonestOf(active)?.route.groupIntervalMs) || combinedIntervalMs,
     needsAttention: isUnattended,
-    hasNewAcknowledgement: hasNewComment || (mayBeAcknowledged && pass.acknowledgedBy(problem) !== null),
+    hasNewAcknowledgement:
+      hasNewComment || (mayBeAcknowledged && pass.isAcknowledged(problem, incident.receiver)),
     outdatedClusterMs: outdatedClusterMsOf(pass, incident, told),
     // A warning that has become critical waits for its first message, which must not be a reminder.
     repeatMs: isUnattended && state !== 'worsened' ? reminderMsOf(active, problem.severity) : never,
@@ -97,5 +96,7 @@ function outdatedClusterMsOf(pass: Pass, { receiver }: IncidentHead, told: ToldA
   const problem = problemOf(pass, told);
   const hasRoute = pass.recipients(problem).some((each) => each.receiver === receiver);
   const isOutsideHours = hasRoute && pass.recipient(problem, receiver) === undefined;
-  return isOutsideHours || !needsAttention(pass, told) ? never : lastingClusterMsOf(pass.failures(told));
+  return isOutsideHours || !needsAttention(pass, receiver, told)
+    ? never
+    : lastingClusterMsOf(pass.failures(told));
 }

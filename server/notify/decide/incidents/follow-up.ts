@@ -1,3 +1,4 @@
+import { joinNames } from '../../../../proto/wording/join-names.ts';
 import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
@@ -149,11 +150,14 @@ function acknowledge(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncide
   const { incident, summary } = indexed;
   if (!summary.hasNewAcknowledgement || summary.needsAttention) return null;
   const added = new Set(alertsWith(indexed, (each) => each.hasNewAcknowledgement));
-  const [first] = added;
-  const note = pass.acknowledgedBy(problemOf(pass, first!));
+  const commentsOf = (told: ToldAlert) => pass.commentsFor(problemOf(pass, told), receiver.name, told);
+  // A receiver that knows of an acknowledgement gets this message only for a further comment.
+  const news = [...added].flatMap((told) =>
+    told.isAcknowledged ? commentsOf(told) : pass.acknowledgementsFor(problemOf(pass, told), receiver.name),
+  );
   // The state machine can forget an acknowledgement between two steps of a pass. The next pass then updates
   // the summary.
-  if (note === null) return null;
+  if (news.length === 0) return null;
   const alerts = incident.members.map((told) =>
     added.has(told)
       ? nextAlert(pass, incident.receiver, told, { kind: 'told of the acknowledgement' })
@@ -165,14 +169,13 @@ function acknowledge(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncide
       ? { ...told, alert: { ...told.alert, status: 'flapping' } }
       : told;
   const listed = alerts.filter(isOpen).map(shown);
-  const comments = [...added].map((told) => pass.commentFor(problemOf(pass, told), incident.receiver));
-  const context = commentLines(comments).join('\n');
+  const context = commentLines([...added].flatMap(commentsOf)).join('\n');
   return notify(
     pass,
     { ...incident, members: alerts },
     {
       ...contentOf('acknowledged', confirmedAlerts(pass.input.state, listed)),
-      note,
+      note: joinNames([...new Set(news.map(({ by }) => by))]),
       ...(context && { context }),
     },
   );
@@ -216,7 +219,7 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
   );
   // People are not reminded of what is acknowledged or in maintenance. A program may need the complete list.
   const listed = [...new Map(open.map((told) => [told.key, told])).values()].flatMap((told) => {
-    if (!needsAttention(pass, told)) return receiver.isForPeople ? [] : told;
+    if (!needsAttention(pass, receiver.name, told)) return receiver.isForPeople ? [] : told;
     return {
       ...told,
       alert: withResult(told.alert, problemOf(pass, told), incident.kind),

@@ -6,7 +6,9 @@
  * and without a link that acknowledges it.
  */
 
+import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { earliest, never } from '../../now.ts';
+import { stops } from '../alerts/acknowledgement.ts';
 import { furtherFindingClusterMs } from '../alerts/warnings.ts';
 import { isOnlyNamed } from '../incidents/named.ts';
 import type { Pass } from '../reconcile/pass.ts';
@@ -54,8 +56,9 @@ export function furtherFinding(pass: Pass, { problem, severity, recipient }: Que
  */
 export function acknowledged(pass: Pass, { problem, severity, recipient }: Question): Wait | null {
   if (recipient.isInherited && recipient.escalatesAfterMs === 0) return null;
-  const by = severity === problem.severity ? pass.acknowledgedBy(problem) : null;
-  return by === null ? null : { untilClusterMs: never, why: () => `acknowledged by ${by}` };
+  const all = severity === problem.severity ? pass.acknowledgementsFor(problem, recipient.receiver) : [];
+  if (all.length === 0) return null;
+  return { untilClusterMs: never, why: () => `acknowledged by ${joinNames(all.map(({ by }) => by))}` };
 }
 
 /** A whole service is down, and the receiver is told of the check or host that has taken it down. */
@@ -119,7 +122,9 @@ export function parentRecovery(pass: Pass, { problem }: Question): Wait {
 export function escalation(pass: Pass, question: Question): Wait | null {
   const { escalatesAfterMs } = question.recipient;
   if (escalatesAfterMs === 0) return null;
-  const releasedClusterMs = pass.record(question.problem.id)!.releasedClusterMs ?? -never;
+  const record = pass.record(question.problem.id)!;
+  const releases = [record, ...(record.limited ?? []).filter((each) => stops(each, question.recipient))];
+  const releasedClusterMs = Math.max(...releases.map((each) => each.releasedClusterMs ?? -never));
   return {
     untilClusterMs:
       isOver(question) && !wasDue(pass, question) ? never : releasedClusterMs + escalatesAfterMs,

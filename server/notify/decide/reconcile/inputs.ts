@@ -6,7 +6,7 @@
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import type { RouteConfig } from '../../../../proto/schema/notify/config.ts';
 import type { Silence } from '../../../../proto/schema/rpc/silences.ts';
-import { type Acknowledgement, releaseKey } from '../../../state/fsm/problems/acknowledgements.ts';
+import { type AcknowledgementRow, releaseKey } from '../../../state/fsm/problems/acknowledgements.ts';
 import type { Inputs } from '../../../state/fsm/problems/change-feed.ts';
 import { silencesFor, statusOf } from '../../../state/fsm/silences/match.ts';
 import { namedOf, nodesOf, silenceSubjectOf } from '../../../state/fsm/silences/planned-suppression.ts';
@@ -126,7 +126,7 @@ export class SilenceTracker {
 /** Detects which acknowledgements were added, released or forgotten. */
 export class AcknowledgementTracker {
   #index = -1;
-  #known = new Set<Acknowledgement>();
+  #known = new Set<AcknowledgementRow>();
 
   /** Returns the keys of the problems whose acknowledgement may have changed since the last call. */
   changedKeys(state: Readonly<State>, problems: KnownProblems, incidents: IncidentIndex): string[] {

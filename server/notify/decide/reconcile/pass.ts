@@ -7,7 +7,13 @@ import { endClusterMsOf } from '../../../state/fsm/problems/start-period.ts';
 import { earliest, type Now, never } from '../../now.ts';
 import { type Flap, flapName, type ProblemRecord } from '../../records/problem-records.ts';
 import type { NewNotification } from '../../records/records.ts';
-import { acknowledgementOf, newestComment } from '../alerts/acknowledgement.ts';
+import {
+  acknowledgementsOf,
+  oneForEachPerson,
+  sharedByAll,
+  stops,
+  withoutStopped,
+} from '../alerts/acknowledgement.ts';
 import {
   type Failures,
   type FlapPhase,
@@ -166,7 +172,8 @@ export class Pass {
         : this.#withInherited(problem, severity);
     for (const { route } of recipients)
       if (route.hours !== null) this.inputs.add(inputOf('hours', routes.indexOf(route)));
-    return recipients;
+    if (this.input.state.acknowledgements.size === 0 || severity !== problem.severity) return recipients;
+    return withoutStopped(recipients, this.acknowledgements(problem));
   }
 
   #withInherited(problem: Problem, severity: Severity): readonly Recipient[] {
@@ -240,32 +247,46 @@ export class Pass {
     return result;
   }
 
-  acknowledgedBy(problem: Problem): string | null {
-    return this.acknowledgement(problem)?.by ?? null;
-  }
-
-  /** Returns the acknowledgement if it has a comment that this receiver may read. */
-  commentFor(problem: Problem, receiver: string): Acknowledgement | undefined {
-    const found = this.acknowledgement(problem);
-    if (found?.comment === undefined) return undefined;
-    return this.input.receivers.some((each) => each.name === receiver && each.isGeneral) ? found : undefined;
-  }
-
   /**
-   * Returns the acknowledgement of the problem, or null. The problem of a whole service also counts as
-   * acknowledged when all the check and node failures that cause it are acknowledged.
+   * Returns the acknowledgements of the problem, one for each person. The problem of a whole service also
+   * counts as acknowledged when all the check and node failures that cause it are acknowledged.
    */
-  acknowledgement(problem: Problem): Acknowledgement | null {
+  acknowledgements(problem: Problem): Acknowledgement[] {
     const causes = this.causes(problem);
-    if (this.input.state.acknowledgements.size === 0) return null;
+    if (this.input.state.acknowledgements.size === 0) return [];
     const isFlapping = (told: ToldAlert) => this.flapPhase(told) === 'yes';
-    const by = (each: Problem) => acknowledgementOf(this.input.state, each, this.alertsOf(each), isFlapping);
+    const of = (each: Problem) => acknowledgementsOf(this.input.state, each, this.alertsOf(each), isFlapping);
     // In lists, a check or node has its root as a cause, but is not acknowledged with that root.
-    const inherited = problem.kind === 'service' ? causes.map(by) : [];
-    const found = [by(problem), ...(inherited.includes(null) ? [] : inherited)].filter(
-      (each) => each !== null,
+    const all = problem.kind === 'service' ? [...of(problem), ...sharedByAll(causes.map(of))] : of(problem);
+    return all.length > 1 ? oneForEachPerson(all) : all;
+  }
+
+  /** Returns those of the problem's acknowledgements that stop the receiver. */
+  acknowledgementsFor(problem: Problem, receiver: string): Acknowledgement[] {
+    return this.acknowledgements(problem).filter((given) => this.concerns(given, problem, receiver));
+  }
+
+  isAcknowledged(problem: Problem, receiver: string): boolean {
+    return this.acknowledgementsFor(problem, receiver).length > 0;
+  }
+
+  /** Whether an acknowledgement stops a route that is left to the receiver. See `withoutStopped`. */
+  concerns(given: Pick<Acknowledgement, 'receiver'>, problem: Problem, receiver: string): boolean {
+    if (given.receiver === undefined || given.receiver === receiver) return true;
+    return this.recipients(problem).some((each) => each.receiver === receiver && stops(given, each));
+  }
+
+  /** Returns the acknowledgements with a comment that the receiver may read, and has not read in `told`. */
+  commentsFor(problem: Problem, receiver: string, told?: ToldAlert): Acknowledgement[] {
+    const found = this.acknowledgementsFor(problem, receiver).filter(
+      ({ comment, offset }) => comment !== undefined && offset > (told?.commentOffset ?? 0),
     );
-    return newestComment(found) ?? found[0] ?? null;
+    return found.length > 0 && this.isGeneral(receiver) ? found : [];
+  }
+
+  /** Whether the receiver may read names. Any other receiver may be a customer's. */
+  isGeneral(receiver: string): boolean {
+    return this.input.receivers.some((each) => each.name === receiver && each.isGeneral);
   }
 
   failures({ key, severity }: FlapSubject): Failures | undefined {

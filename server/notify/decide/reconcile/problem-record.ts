@@ -31,7 +31,8 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   // This is the reason `suppressed_until_gone`. A start period is not kept in this way, because a crash
   // loop ends it when the check is removed.
   const suppressedBy = suppression?.kind ?? (isGone && earlier !== 'start_period' ? earlier : null);
-  const isAcknowledged = pass.acknowledgedBy(problem) !== null;
+  const scopes = new Set(pass.acknowledgements(problem).map(({ receiver }) => receiver));
+  const isAcknowledged = scopes.delete(undefined);
   // A warning that becomes critical starts afresh: it does not wait because the warning was held back.
   const same = before?.severity === 'warning' && problem.severity === 'critical' ? undefined : before;
   // A problem is released when its suppression ends, and not after its recheck.
@@ -45,6 +46,14 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   else if (!isHeld && same?.releasedClusterMs != null)
     releasedClusterMs = Math.min(same.releasedClusterMs, afterRecoveryClusterMs(pass, problem));
   const warning = suppressedBy === null ? warningOf(pass, problem, isAcknowledged) : undefined;
+  const limited = [
+    ...(same?.limited ?? []).flatMap((each) =>
+      scopes.has(each.receiver)
+        ? []
+        : { ...each, releasedClusterMs: each.releasedClusterMs ?? pass.now.clusterMs },
+    ),
+    ...[...scopes].map((receiver) => ({ receiver: receiver!, releasedClusterMs: null })),
+  ];
   const receivers = pass.named(problem);
   const root = suppression?.parent;
   // The reason of a parent's maintenance is not meant for this problem's receivers, who may be customers.
@@ -62,6 +71,7 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
     due: [],
     announced: before?.announced ?? null,
     ended: isOpen ? null : withRoutedMeta(pass, problem),
+    ...(limited.length > 0 && { limited }),
     ...(warning && { warning }),
     ...(receivers.length > 0 && { receivers }),
   };

@@ -55,20 +55,85 @@ notify:
     /<h1>&lt;i&gt;Disk on web-1 is critical.*<form.*ui\/nodes\/web-1\/checks\/disk/s,
   );
   expect(await press('%3Cann')).toMatch(/Disk on web-1 is critical.*Acknowledged by &lt;ann/s);
-  expect(await show()).not.toContain('<form');
-  // Bob had opened the form before Ann pressed the button.
-  const late = await fetch(harness.url + link, { method: 'POST', body: 'by=bob&comment=<b>Disk+3' });
-  expect([late.status, await late.text()]).toEqual([
-    409,
-    expect.stringMatching(/&lt;ann has already acknowledged.*not stored.*&lt;b&gt;Disk 3/),
+  const comment = async (body: string) => {
+    const answer = await fetch(harness.url + link, { method: 'POST', body });
+    return `${answer.status} ${await answer.text()}`;
+  };
+  expect(await comment('by=bob&comment=<b>Disk+3')).toMatch(
+    /^200 .*Acknowledged by &lt;ann, bob.*Your comment was stored: &lt;b&gt;Disk 3/s,
+  );
+  expect(await show()).not.toContain('Disk 3');
+  // Anybody can type a name, so a link cannot replace the comment under that name.
+  expect(await comment('by=bob&comment=Disk+4')).toMatch(
+    /^409 .*bob has already acknowledged.*not stored.*Disk 4/s,
+  );
+  const released = await rollcall([
+    'ack',
+    'web-1/disk',
+    '--release',
+    '--by',
+    'cy',
+    '--http-addr',
+    harness.url,
   ]);
-  await harness.request('PUT', '/v1/notify/release', { Node: 'web-1', Check: 'disk', By: 'ann' });
-  expect(await show()).toContain('<form');
+  expect(released.out).toBe(`web-1/disk is released. Reminders and escalation resume.
+Ended the acknowledgement of web-1/disk by <ann
+Ended the acknowledgement of web-1/disk by bob: <b>Disk 3
+`);
+  expect(await show()).not.toContain('Acknowledged by');
   expect(await press('')).toContain('Acknowledged by somebody through ops');
   await harness.request('PUT', '/v1/agent/check/pass/disk');
   await expect
     .poll(show, { timeout: 60_000 })
     .toMatch(/Nothing to acknowledge.*Disk on web-1 has recovered/s);
+});
+
+test("a customer's link says that it stops only its own routes, and cannot be turned into another", async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'rollcall-ack-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const receiver = (name: string) =>
+    `{name: ${name}, type: exec, args: [tee, "${join(folder, name)}"], default: ${name === 'ops'}}`;
+  const harness = new AgentHarness();
+  harness.write(`check: {id: disk, ttl: 1h, status: critical, start_period: 0s, affects_discovery: false}
+notify:
+  page_url: http://page
+  receivers: [${['ops', 'acme', 'globex'].map(receiver)}]
+  routes: [{match: {node: web-1}, receiver: acme}, {match: {node: web-1}, receiver: globex}]`);
+  await harness.start();
+  const linkOf = (name: string): string =>
+    JSON.parse(readFileSync(join(folder, name), 'utf8')).AckURL.replace('http://page', '');
+  const links = () => ['ops', 'acme', 'globex'].map(linkOf);
+  await expect.poll(links, { timeout: 60_000 }).toHaveLength(3);
+  const [ops = '', acme = '', globex = ''] = links();
+  const show = async (link: string) => (await harness.request('GET', link)).text;
+  const listed = async () => JSON.parse((await harness.request('GET', '/v1/problems')).text).Problems[0];
+  const limit = 'only the reminders and the escalation of the routes that name <b>acme</b>';
+  expect(await show(acme)).toContain(limit);
+  expect(await show(ops)).toContain('Reminders and escalation then stop.');
+
+  const page = await harness.request('POST', `${acme.replace('receiver=acme', 'receiver=ops')}&by=Bob`);
+  expect(page.text).toContain('Acknowledged by Bob');
+  expect(page.text).toContain(limit);
+  for (const link of [ops, globex]) expect(await show(link)).not.toContain('Bob');
+  const bob = { By: 'Bob', Receiver: 'acme' };
+  expect(await listed()).toMatchObject({ AcknowledgedBy: '', Acknowledgements: [bob] });
+  const run = (...args: string[]) => rollcall([...args, '--http-addr', harness.url]);
+  expect((await run('problems')).out).toContain('acknowledged by Bob (only for acme)');
+
+  const target = { Node: 'web-1', Check: 'disk', By: 'Ann' };
+  expect((await harness.request('PUT', '/v1/notify/ack?first', target)).json()).toMatchObject({ By: 'Ann' });
+  expect(await listed()).toMatchObject({ AcknowledgedBy: 'Ann', Acknowledgements: [bob, { By: 'Ann' }] });
+  const Ended = [bob, { By: 'Ann' }];
+  expect((await harness.request('PUT', '/v1/notify/release', target)).json()).toMatchObject({
+    Released: 1,
+    Ended,
+  });
+  expect(
+    JSON.parse((await run('events', '--kind', 'incident.released', '--format', 'json')).out),
+  ).toMatchObject({
+    Output: 'released by Ann, which ends the acknowledgements by Bob (only for acme), Ann',
+    Evidence: { By: 'Ann', Ended },
+  });
 });
 
 test('a flapping check stays listed while it passes, and can be acknowledged and released', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RpcPeer } from '../../../../../proto/rpc/rpc.ts';
-import { acknowledgementOf } from '../../../../../server/notify/decide/alerts/acknowledgement.ts';
+import { acknowledgementsOf } from '../../../../../server/notify/decide/alerts/acknowledgement.ts';
 import { ackUrl, isSigned } from '../../../../../server/notify/word/ack-links.ts';
 import { acknowledgementsMax } from '../../../../../server/state/fsm/problems/acknowledgements.ts';
 import { listProblems } from '../../../../../server/state/fsm/problems/list.ts';
@@ -11,12 +11,12 @@ import { checkOf, FsmHarness, put, turned } from '../../../fsm-harness.ts';
 function who(harness: FsmHarness): string | null {
   const { state } = harness.fsm;
   return (
-    acknowledgementOf(
+    acknowledgementsOf(
       state,
       listProblems(state, harness).find(({ ended }) => ended === null)!,
       [],
       () => false,
-    )?.by ?? null
+    )[0]?.by ?? null
   );
 }
 
@@ -58,6 +58,9 @@ test('a link is valid only for its incident and its cluster', () => {
   expect(isSigned('key', '1a2b3c4d-8', signature)).toBe(false);
   expect(isSigned('other', '1a2b3c4d-7', signature)).toBe(false);
   expect(isSigned('key', '1a2b3c4d-7', '')).toBe(false);
+  const limited = new URL(ackUrl('x:', 'key', '1a2b3c4d-7', 'acme', true)).searchParams.get('signature')!;
+  const isValidFor = (receiver?: string) => isSigned('key', '1a2b3c4d-7', limited, receiver);
+  expect(['acme', 'ops', undefined].map(isValidFor)).toEqual([true, false, false]);
   // Before the leader has created a key, there are no links, and none is valid.
   expect(ackUrl('https://page.example', '', 'a')).toBe('');
   expect(isSigned('', '1a2b3c4d-7', new URL(ackUrl('x:', 'k', 'a')).searchParams.get('signature')!)).toBe(
@@ -81,11 +84,13 @@ test('the leader creates one key for links, and accepts only links that it has s
   await expect(send({ signature })).rejects.toThrow('No open problem 1a2b3c4d-7');
   leader.consensus.fsm.state.notify.set('incident/ops/1a2b3c4d-7', { id: '1a2b3c4d-7', members: [] });
   await send({ signature });
-  // The link writes again only when the incident has a new failure. A token can always change the name.
+  // The link takes ten people, and more only when the incident has a new failure.
   const { state } = leader.consensus.fsm;
   const { index } = state;
-  for (const by of ['ann', 'bob']) expect(await send({ signature, by })).toEqual({ by: 'ann' });
+  expect(await send({ signature })).toEqual({ by: 'ann' });
   expect(state.index).toBe(index);
+  for (let n = 2; n <= 10; n++) expect(await send({ signature, by: `p${n}` })).toEqual({ by: `p${n}` });
+  expect(await send({ signature, by: 'bob' })).toEqual({ by: 'p10' });
   const members = [{ key: 'web-1/disk', notifiedOffset: state.events.last }];
   state.notify.set('incident/ops/1a2b3c4d-7', { id: '1a2b3c4d-7', members });
   expect(await send({ signature, by: 'bob' })).toEqual({ by: 'bob' });
