@@ -61,9 +61,9 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'outage.started': 'Many nodes or checks have failed within a short time; see `notify.outage`.',
   'outage.ended': 'The failure of many nodes or checks that `outage.started` reported has ended.',
   'incident.acknowledged':
-    'A person has acknowledged a problem. In `Evidence`, `Incident` identifies the problem, `By` names the person, and `AccessorID` identifies the ACL token. It is empty for the link in a notification. `Comment` is optional.',
+    'A person has acknowledged a problem. In `Evidence`, `Incident` identifies the problem, `By` names the person, and `AccessorID` identifies the ACL token. It is empty for the link in a notification. `Comment` is optional. `Receiver` is set if the acknowledgement [stops only the routes that name this receiver](notifications.md#the-link-in-a-message).',
   'incident.released':
-    'A person has released an acknowledged problem. `Evidence` is as in `incident.acknowledged`.',
+    'A person has released an acknowledged problem. `Evidence` has `Incident`, `By` and `AccessorID` as in `incident.acknowledged`. `Ended` lists the acknowledgements that have ended, each with `By` and perhaps `Receiver`.',
   'repair.started':
     '[`rollcall repair`](../how-to/restart-a-failed-service.md) runs its command. `Output` counts the attempt.',
   'repair.ended': '`Output` says how the command has ended, and whether the check works again.',
