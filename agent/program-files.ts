@@ -21,6 +21,8 @@ export const programFiles = {
   configLoader: join(built, 'programs/config-loader.cjs'),
   /** The program of the child process for `rollcall agent --init` and `--enroll-token-file`. */
   selfSetup: join(built, 'programs/self-setup.js'),
+  /** The program of the process that runs one attempt of `rollcall repair`. */
+  repairAttempt: join(built, 'programs/repair-attempt.js'),
   /** The default checks of a host. */
   packagedChecks: join(built, '../../agent/package/etc/checks.yaml'),
   /** The program of the gossip thread. */

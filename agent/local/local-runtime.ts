@@ -27,7 +27,7 @@ import { MaintCommands, type MaintPorts } from './maint-commands.ts';
 import type { SavedMaintenance } from './maintenance.ts';
 import { PersistedValues } from './persisted-values.ts';
 import { type ApiRegistrations, Registrations } from './registrations.ts';
-import { Repairs } from './repairs.ts';
+import { Repairs } from './repair/repairs.ts';
 import { JournalReplay, reconcileCheckStates } from './restore-state.ts';
 import { readValues, writeValues } from './value-file.ts';
 import { ValueSaver } from './value-saver.ts';
@@ -185,11 +185,17 @@ export class LocalRuntime {
     const rpc: MaintPorts['rpc'] =
       ports.rpc ?? (() => ({ call: () => Promise.reject(new ExpectedError('NO_LEADER')) }));
     this.repairs = new Repairs({
+      node: config.nodeName,
+      bootId: ports.bootId ?? undefined,
       clock,
       state: this.state,
       saved: store.value('repairs'),
       plannedUntil: store.value('planned-until'),
       services: this.services,
+      askParents: (check) =>
+        rpc()
+          .call('check.parents', { node: config.nodeName, check }, { timeoutMs: 1_000 })
+          .catch(() => null),
       askPlannedUntil: () =>
         rpc()
           .call('maintenance.list', { node: config.nodeName }, { timeoutMs: 1_000 })

@@ -99,6 +99,7 @@ const bundles = await Promise.all([
     ...inChunks,
     entryPoints: {
       'cli/main': 'agent/cli/main.ts',
+      'programs/repair-attempt': 'agent/cli/repair/attempt-main.ts',
       'programs/self-setup': 'agent/cli/self-setup/child-main.ts',
     },
     plugins: [withoutImports(/^\.\/agent-main\.ts$/)],

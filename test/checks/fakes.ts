@@ -32,6 +32,8 @@ export class FakeCheckTypes implements CheckTypes {
   runningNow = 0;
   runningMax = 0;
   status: ResultStatus = 'passing';
+  /** Replaces `status` for the checks with these ids. */
+  readonly statusOf = new Map<string, ResultStatus>();
   output = 'fine';
   resultCause: CheckResult['resultCause'];
   metrics: readonly Metric[] = [];
@@ -65,7 +67,7 @@ export class FakeCheckTypes implements CheckTypes {
         timer.cancel();
         this.runningNow--;
         resolve({
-          status: this.status,
+          status: this.statusOf.get(id) ?? this.status,
           output: this.output,
           ...(this.resultCause && { resultCause: this.resultCause }),
           metrics: this.metrics,

@@ -18,7 +18,7 @@ import type { PersistedRows } from '../../agent/local/local-state.ts';
 import type { SavedMaintCommand } from '../../agent/local/maint-commands.ts';
 import type { SavedMaintenance } from '../../agent/local/maintenance.ts';
 import type { ApiRegistrations } from '../../agent/local/registrations.ts';
-import type { SavedRepair } from '../../agent/local/repairs.ts';
+import type { SavedRepair } from '../../agent/local/repair/repairs.ts';
 import type { SavedSeries } from '../../agent/local/value-history.ts';
 import type { SavedCheck } from '../../checks/saved-check.ts';
 import type * as exchange from '../../proto/enrollment/exchange.ts';

@@ -18,7 +18,7 @@ import type { CronReports } from '../../local/applied/cron-reports.ts';
 import type { ObservedAddress } from '../../local/gossip-messages.ts';
 import type { LocalServices } from '../../local/local-services.ts';
 import type { MaintCommands } from '../../local/maint-commands.ts';
-import type { Repairs } from '../../local/repairs.ts';
+import type { Repairs } from '../../local/repair/repairs.ts';
 import type { AgentLogger } from '../../logger.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';

@@ -1,17 +1,18 @@
-/** `rollcall repair CHECK -- COMMAND`: runs the command whenever the agent says so; see `agent/local/repairs.ts`. */
+/**
+ * `rollcall repair CHECK -- COMMAND`: starts an attempt whenever the agent says so. See `agent/local/repair/` for
+ * the rules, and `agent/cli/repair/` for the attempt.
+ */
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { ApiRepairAnswer } from '../../api/http/consul/agent-checks-schemas.ts';
-import { type AgentOptions, apiOf, durationMs, withConnection } from '../common-options.ts';
-import { EventProgram } from '../events/exec-hook.ts';
-import { HttpError, parseJson, pathSegment } from '../http-api.ts';
+import { messageOf } from '../../../proto/errors.ts';
+import { durationMs, withConnection } from '../common-options.ts';
+import { HttpError } from '../http-api.ts';
 import { findProgramError } from '../parent-shell.ts';
-import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
-
-interface Options extends AgentOptions {
-  readonly atMost: ReturnType<typeof parseLimit>;
-  readonly timeout: number;
-}
+import { agentOf, printerOf, type RepairOptions } from '../repair/agent-requests.ts';
+import { type AttemptProcess, startAttempt } from '../repair/attempt-process.ts';
+import { readState, serviceOf } from '../repair/service.ts';
+import { Exit, exitFailed, type Io } from '../terminal.ts';
 
 export function command(io: Io): Command {
   return withConnection(new Command())
@@ -20,13 +21,16 @@ export function command(io: Io): Command {
     .addOption(
       new Option(
         '--at-most <count/time>',
-        'pause after this many attempts in this time, and tell the receivers',
+        'pause after this many attempts in this time, and notify the receivers',
       )
         .argParser(parseLimit)
         .default(parseLimit('3/15m'), '3/15m'),
     )
     .addOption(
-      new Option('--timeout <time>', 'kill the command after this time')
+      new Option(
+        '--timeout <time>',
+        'end an attempt after this time, and kill the command unless the check passes',
+      )
         .argParser(durationMs)
         .default(120_000, '2m'),
     )
@@ -34,7 +38,7 @@ export function command(io: Io): Command {
       'after',
       '\nKeeps running, and needs no server. For example:\n  sudo rollcall repair nginx -- systemctl restart nginx',
     )
-    .action((check: string, argv: string[], options: Options) => repair(check, argv, options, io));
+    .action((check: string, argv: string[], options: RepairOptions) => repair(check, argv, options, io));
 }
 
 function parseLimit(text: string) {
@@ -44,44 +48,64 @@ function parseLimit(text: string) {
   return { Attempts: Number(count), WindowMs: durationMs(time) };
 }
 
-async function repair(check: string, argv: readonly string[], options: Options, io: Io): Promise<void> {
+async function repair(check: string, argv: readonly string[], options: RepairOptions, io: Io): Promise<void> {
   // Report a mistake now, and not at the first failure.
   const mistake = findProgramError(argv[0]!);
   if (mistake !== '') throw new Exit(exitFailed, mistake);
   const signal = io.stopSignal();
-  const program = new EventProgram(argv, options.timeout);
-  const apiUntil = (until: AbortSignal) => apiOf(options, { ...io, signal: until }, 'recovery');
-  const usual = apiUntil(signal);
-  let said = '';
-  const say = async (text: string) => {
-    if (text !== said && text !== '') await io.print(`${stripControlChars(`${check}: ${text}`)}\n`);
-    said = text;
-  };
-  await say('watching');
-  let Outcome = '';
+  const ask = agentOf(check, options, io, signal);
+  const say = printerOf(check, io);
+  const service = serviceOf(argv);
   let hasAnswered = false;
-  // After a signal, the agent still has to learn how a running command has ended.
-  while (!signal.aborted || Outcome !== '') {
-    const isLast = signal.aborted;
+  while (!signal.aborted) {
     try {
-      const api = isLast ? apiUntil(AbortSignal.timeout(1_000)) : usual;
-      const body = JSON.stringify({ ...options.atMost, TimeoutMs: options.timeout, Outcome });
-      const text = await api.put(`/v1/agent/check/repair/${pathSegment(check)}`, {}, body, 0);
-      const { Run, Detail, ...names } = parseJson<ApiRepairAnswer>(text, api.base);
-      [hasAnswered, Outcome] = [true, ''];
-      await say(Detail);
-      if (!Run) continue;
-      const event = { Kind: 'repair.started', Check: check, ...names };
-      const result = await program.run(event);
-      Outcome = result.kind === 'ok' ? 'succeeded' : result.message.slice(0, 200);
+      if (!hasAnswered) {
+        await ask({ IsTrial: true });
+        hasAnswered = true;
+        await say('watching');
+      }
+      const answer = await ask({ ServiceState: service && (await readState(service)) });
+      const { Run, Detail, Attempt: id, Node, Service, Output } = answer;
+      if (!Run) {
+        await say(Detail);
+        continue;
+      }
+      // The agent has counted the attempt, so it must begin even if nobody reads the output any more.
+      void say(Detail).catch(() => {});
+      const input = { Kind: 'repair.started', Check: check, Node, Service, Output };
+      const attempt = { check, argv, options, ownAddress: io.ownAddress, id, input };
+      const started = await startAttempt(attempt, io).catch(messageOf);
+      if (typeof started !== 'string') await follow(started, signal, say);
+      else await say((await ask({ Attempt: id, Outcome: 'could not be started', Output: started })).Detail);
     } catch (error) {
-      if (isLast) return;
-      if (signal.aborted) continue;
+      if (signal.aborted) return;
       // A wrong id or token ends the start. Later, the agent may be restarting, or a deployment replaces the check.
       const isRefused = error instanceof HttpError && error.status < 500;
       if (!(error instanceof Exit) || (isRefused && !hasAnswered)) throw error;
       await say(`${error.message}; retrying`);
       await sleep(1_000, undefined, { signal }).catch(() => {});
     }
+  }
+}
+
+/** Waits for the end of the attempt, or for a signal if the attempt can do without this process. */
+async function follow(
+  { child, isInOwnUnit }: AttemptProcess,
+  signal: AbortSignal,
+  say: (text: string) => Promise<void>,
+): Promise<void> {
+  const isOver = () => child.exitCode !== null || child.signalCode !== null;
+  if (isInOwnUnit)
+    await say(
+      'systemd-run cannot create a scope here, so stopping this unit kills what the command starts, unless the unit has KillMode=process',
+    );
+  if (!isOver()) await once(child, 'exit', { signal }).catch(() => {});
+  if (isOver()) return;
+  if (isInOwnUnit) {
+    await say('waiting for the end of the attempt; a second signal stops at once');
+    if (!isOver()) await once(child, 'exit');
+  } else {
+    child.unref();
+    await say('stopped watching; the attempt goes on in the background until the command ends or times out');
   }
 }

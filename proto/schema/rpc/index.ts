@@ -24,6 +24,7 @@ export * from './node-claim.ts';
 export * from './notify.ts';
 export * from './operator.ts';
 export * from './outages.ts';
+export * from './parents.ts';
 export * from './problems.ts';
 export * from './read.ts';
 export * from './remote.ts';

@@ -38,6 +38,7 @@ const methodsByRule: Readonly<Record<RemoteRule, readonly RpcMethod[]>> = {
     'silence.remove',
     'maintenance.beginTurn',
     'maintenance.endTurn',
+    'check.parents',
   ],
   host: [
     // The agent's own work.

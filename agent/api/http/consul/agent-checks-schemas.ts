@@ -33,10 +33,29 @@ export const repairStep = z.strictObject({
     .max(200)
     .default('')
     .describe('After an attempt: how its command has ended, such as `succeeded`.'),
+  isOverdue: z
+    .boolean()
+    .default(false)
+    .describe('In place of `Outcome`: the command still runs at its timeout.'),
+  attempt: z.number().optional().describe('Which attempt has ended. Default: the newest.'),
+  output: text.default('').describe('After an attempt: the end of what its command has printed.'),
+  serviceState: z
+    .strictObject({
+      state: z.enum(['stopped', 'pending', 'started']).describe('`pending` means that a start will follow.'),
+      ageMs: z.number().nonnegative().describe('How long ago it was started.'),
+      isAutomatic: z.boolean().describe('Whether its supervisor starts it again because it has ended.'),
+    })
+    .optional()
+    .describe('Of the unit or container. Without it, an attempt waits one start period after the failure.'),
+  isTrial: z.boolean().default(false).describe('Only verifies that the check can be repaired.'),
 });
 
 export const repairAnswer = z.object({
   Run: z.boolean().describe('Whether the caller must run its command now, and then send its `Outcome`.'),
+  Attempt: z.number().describe('With `Run`: the id of the attempt.'),
+  Kill: z
+    .boolean()
+    .describe('After `IsOverdue`: whether the caller must kill the command, because the check fails.'),
   Detail: text,
   Node: text,
   Service: text,

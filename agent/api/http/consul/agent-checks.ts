@@ -172,30 +172,50 @@ async function repair(request: ApiRequest, context: RouteContext): Promise<ApiRe
   const id = request.required('CheckID missing', 500);
   // The token that root has on every enrolled host needs no server.
   if (!request.access.allows('agent:write', facts.node)) requireCheckUpdate(request, context, id);
-  const {
-    attempts: attemptsMax,
-    outcome,
-    ...limits
-  } = await parseBody(request, (await schemas()).repairStep);
-  if (local.runner.view(id) === undefined) throw unknownCheck(id);
-  const { itemOf } = local.runner.view(id)!.definition;
-  if (itemOf !== undefined)
+  const step = await parseBody(request, (await schemas()).repairStep);
+  const { attempts: attemptsMax, windowMs, timeoutMs, outcome, isOverdue, attempt } = step;
+  const answer = { Run: false, Attempt: 0, Kill: false, Detail: '' };
+  if (outcome !== '' || isOverdue) {
+    const output = context.config().discardCheckOutput ? '' : hideOwnSecrets(step.output);
+    const { detail, works } = await repairs.end(id, { attempt, outcome: isOverdue ? null : outcome, output });
+    Object.assign(answer, { Kill: isOverdue && !works, Detail: detail });
+  } else {
+    requireRepairable(request, context, id);
+    const limits = { attemptsMax, windowMs, timeoutMs };
+    const begun = step.isTrial
+      ? undefined
+      : await repairs.begin(id, limits, step.serviceState, request.signal);
+    if (begun)
+      Object.assign(answer, {
+        Run: begun.attempt !== undefined,
+        Attempt: begun.attempt ?? 0,
+        Detail: begun.detail,
+      });
+  }
+  const { definition, output = '' } = local.runner.view(id) ?? {};
+  return json({ ...answer, Node: facts.node, Service: definition?.serviceId ?? '', Output: output });
+}
+
+function requireRepairable(request: ApiRequest, { facts, local }: RouteContext, id: string): void {
+  const definition = local.runner.view(id)?.definition;
+  if (definition?.itemOf !== undefined)
     throw new ExpectedError(
       'BAD_REQUEST',
-      `"${id}" was found by the check "${itemOf}", and may be forgotten when it works: give it a check of its own`,
+      `"${id}" was found by the check "${definition.itemOf}", and may be forgotten when it works: give it a check of its own`,
     );
-  const { isGranted, detail } =
-    outcome === ''
-      ? await repairs.begin(id, { attemptsMax, ...limits }, request.signal)
-      : { isGranted: false, detail: await repairs.end(id, outcome) };
-  const { definition, output = '' } = local.runner.view(id) ?? {};
-  return json({
-    Run: isGranted,
-    Detail: detail,
-    Node: facts.node,
-    Service: definition?.serviceId ?? '',
-    Output: output,
-  });
+  if (definition !== undefined) return;
+  const ids = local.runner
+    .views()
+    .flatMap((view) => (view.definition.itemOf === undefined ? view.definition.id : []))
+    .sort();
+  const isListed = request.access.allows('agent:write', facts.node) && ids.length > 0 && ids.length <= 50;
+  const sentences = [
+    `This host has no check ${JSON.stringify(id)}.`,
+    isListed ? `Its checks are: ${ids.join(', ')}.` : '`rollcall checks --local` lists the ids.',
+    'For the unit rollcall-repair@NAME, set Environment=CHECK=ID with `systemctl edit`.',
+    'Targets cannot be repaired: give the service a check in the files of its host.',
+  ];
+  throw new ExpectedError('NOT_FOUND', sentences.join(' '));
 }
 
 function ttlRoute(status: Status) {

@@ -24,6 +24,7 @@ import { nodeClaimMethods } from './node-claim.ts';
 import { notifyMethods } from './notify.ts';
 import { operatorMethods } from './operator.ts';
 import { outageMethods } from './outages.ts';
+import { parentMethods } from './parents.ts';
 import { problemMethods } from './problems.ts';
 import { receiverMethods } from './receivers.ts';
 import { remoteMethods } from './remote.ts';
@@ -58,6 +59,7 @@ export const methods: Readonly<Record<RpcMethod, Method>> = {
   ...notifyMethods,
   ...operatorMethods,
   ...outageMethods,
+  ...parentMethods,
   ...problemMethods,
   ...receiverMethods,
   ...remoteMethods,

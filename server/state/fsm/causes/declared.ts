@@ -87,7 +87,7 @@ export function hasParent(catalog: Catalog, { node, check }: Failure): boolean {
 }
 
 /** Returns the `depends_on` of a check and of its node. `kubernetes.ts` handles the entries that name a Node. */
-function namedParents(catalog: Catalog, { node, check }: Failure): Dependency[] {
+export function namedParents(catalog: Catalog, { node, check }: Failure): Dependency[] {
   const names = catalog.node(node)?.meta?.[nodeDependenciesKey]?.split(',', nodesMax) ?? [];
   return [
     ...dependenciesOf(catalog.check(node, check)).filter((each) => !isHostDependency(each)),

@@ -151,7 +151,7 @@ export async function startApi(
     },
     rpc: server,
     local,
-    repairs: { begin: async () => ({ isGranted: false, detail: '' }), end: async () => '' },
+    repairs: { begin: async () => ({ detail: '' }), end: async () => ({ detail: '', works: false }) },
     dnsAnswers: [3, 0, 0, 1],
     works: {
       find: () => undefined,

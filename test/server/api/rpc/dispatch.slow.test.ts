@@ -260,6 +260,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'session.query': [validTokens, { query: allSessions, mode: 'default', maxStaleMs: null }],
   'session.renew': [validTokens, { id: 'x' }],
   'session.versions': [validTokens, { queries: [allSessions], mode: 'default', maxStaleMs: null }],
+  'check.parents': [ownNode, { node, check: 'http' }],
   'maintenance.affected': [ownNode, { node, entries: [] }],
   'maintenance.announced': [validTokens, { entries: [] }],
   'maintenance.beginTurn': [ownNode, { node, id: 1, durationMs: 1_000, onePer: '' }],

@@ -1,0 +1,110 @@
+/**
+ * Finds the parent in `depends_on` because of which a restart cannot help. The agent judges the parents on its own
+ * host, because it knows their results first, and also without a server. The servers judge the others.
+ */
+import type { CheckRunner } from '../../../checks/runner.ts';
+import { affectsDiscovery, type Dependency } from '../../../proto/schema/check-labels.ts';
+import { serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
+import type { ParentsVerdict } from '../../../proto/schema/rpc/parents.ts';
+import type { LocalState } from '../local-state.ts';
+
+interface Host {
+  readonly node: string;
+  readonly state: Pick<LocalState, 'check' | 'checksOf' | 'ownServices'>;
+  readonly runner: Pick<CheckRunner, 'view'>;
+}
+
+/** How long the check of a parent on another host may need to fail: the usual interval and timeout, and gossip. */
+const otherHostMs = 30_000;
+
+export class Parents {
+  readonly #host: Host;
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** Returns the name of a parent that is down, such as `service postgres`, or ''. Null means no server. */
+  failedParentOf(id: string, verdict: ParentsVerdict | null): string {
+    const isHarmless = (parent: Dependency) =>
+      verdict?.harmless.some(
+        ({ node, service, check }) =>
+          node === parent.node && service === parent.service && check === parent.check,
+      );
+    const parent = this.#writtenFor(id).find(
+      (each) => !isHarmless(each) && this.#leadsToRoot(this.#failuresOf(each), id),
+    );
+    if (parent === undefined) return verdict?.down ?? '';
+    return parent.service === '' ? `check ${parent.check}` : `service ${parent.service}`;
+  }
+
+  /** Returns how long after the failure of a check one of its parents may be found to have failed too. */
+  verdictMsOf(id: string, verdict: ParentsVerdict | null): number {
+    const isUpHere = (parent: Dependency) =>
+      this.#partsOf(parent).length > 0 && this.#failuresOf(parent).length === 0;
+    const isCertain = (parent: Dependency) => this.#isOnlyHere(parent) || isUpHere(parent);
+    const isOpen = verdict?.hasNodeParents || !this.#writtenFor(id).every(isCertain);
+    return isOpen ? Math.max(otherHostMs, verdict?.verdictMs ?? 0) : 0;
+  }
+
+  /**
+   * Returns the checks of the parents on this host that should run before an attempt, because they may not have
+   * noticed their failure yet. A further run of a failing one would make it critical sooner than it should.
+   */
+  checksToRun(id: string): string[] {
+    const ids = new Set([id]);
+    // The loop also visits what it adds to `ids`.
+    for (const child of ids)
+      for (const each of this.#writtenFor(child).flatMap((parent) => this.#partsOf(parent).flat()))
+        ids.add(each);
+    return [...ids].filter(
+      (each) => each !== id && !this.#isFailing(each) && !this.#host.runner.view(each)?.definition.cron,
+    );
+  }
+
+  /** The row of a check also has the program that covers it, which a restart may well bring back. */
+  #writtenFor(id: string): readonly Dependency[] {
+    return this.#host.runner.view(id)?.definition.dependsOn ?? [];
+  }
+
+  #isOnlyHere({ node, service }: Dependency): boolean {
+    return node === this.#host.node || (node === '' && service === '');
+  }
+
+  /** Returns the ids of the deciding checks: one list for a check, or one for each instance on this host. */
+  #partsOf({ node, service, check }: Dependency): string[][] {
+    const { state } = this.#host;
+    if (node !== '' && node !== this.#host.node) return [];
+    if (service === '') return check === '' ? [] : [[check]];
+    return state
+      .ownServices()
+      .filter(({ name }) => name === service)
+      .map(({ id }) => state.checksOf(id).flatMap((row) => (affectsDiscovery(row) ? row.id : [])));
+  }
+
+  /** Returns the checks that make a parent count as down on this host; [] if it is up or unknown here. */
+  #failuresOf(parent: Dependency): string[] {
+    const failures = this.#partsOf(parent).map((ids) => ids.filter((id) => this.#isFailing(id)));
+    return failures.every((ids) => ids.length > 0) ? failures.flat() : [];
+  }
+
+  /** One failed run counts, because a parent may need more runs to become critical than its dependent. */
+  #isFailing(id: string): boolean {
+    const { state, runner } = this.#host;
+    if (id.startsWith(serviceMaintenancePrefix)) return state.check(id) !== undefined;
+    return state.check(id)?.status === 'critical' || runner.view(id)?.result === 'critical';
+  }
+
+  /** Whether one of these failures, or of their parents, has no failed parent. That is not so in a cycle. */
+  #leadsToRoot(failures: readonly string[], dependent: string): boolean {
+    const found = new Set(failures);
+    // The loop also visits what it adds to `found`.
+    for (const id of found) {
+      if (id === dependent) continue;
+      const next = this.#writtenFor(id).flatMap((parent) => this.#failuresOf(parent));
+      if (next.length === 0) return true;
+      for (const each of next) found.add(each);
+    }
+    return false;
+  }
+}
