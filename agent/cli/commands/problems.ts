@@ -136,7 +136,6 @@ export function formatEntries(
 ): string[] {
   const printed = new Set<ApiProblem>();
   return combineProblems(problems).map(({ problem, related }) => {
-    const label = problem.Kind === 'service' ? '  cause' : '  affects';
     // A service that fails because of many hosts is printed only with the first of them.
     const others = related.filter((each) => !printed.has(each));
     for (const each of others) printed.add(each);
@@ -147,10 +146,18 @@ export function formatEntries(
     const isSummed = behindLink.length > 1;
     const parts = others
       .filter((each) => !isSummed || hasOwnBlock(each))
-      .map((each) => formatProblem(each, label, display));
-    if (isSummed) parts.unshift(formatBlock(label, behindLinkLines(behindLink, kinds), display));
+      .map((each) => formatProblem(each, isCauseOf(each, problem) ? '  cause' : '  affects', display));
+    if (isSummed) parts.unshift(formatBlock('  affects', behindLinkLines(behindLink, kinds), display));
     return [formatProblem(problem, problem.Status, display), ...parts].join('\n');
   });
+}
+
+/** The block of a service also has what depends on it, and its checks that only notify, such as that of a repair. */
+function isCauseOf(related: ApiProblem, { Kind, ServiceName, Causes }: ApiProblem): boolean {
+  if (Kind !== 'service' || related.Kind !== 'check' || related.ServiceName !== ServiceName) return false;
+  // The list has at most 100 causes, and none for a token that may not read all nodes.
+  const isComplete = Causes.length > 0 && Causes.length < 100;
+  return related.Causes.length === 0 && (!isComplete || Causes.includes(related.ID));
 }
 
 /**

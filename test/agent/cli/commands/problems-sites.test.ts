@@ -20,3 +20,18 @@ test('the workloads of a dead Kubernetes node are listed by name', () => {
   const [text] = formatEntries([host, ...workloads], plainDisplay, new Map([['prod', 'site']]));
   for (const { CheckID } of workloads) expect(text).toContain(`affects prod/${CheckID}`);
 });
+
+test('what depends on a failed service is not listed as its cause', () => {
+  const service = (name: string) =>
+    problem({ ID: `service-${name}`, Kind: 'service', Node: '', ServiceName: name, Causes: [name] });
+  const check = (ID: string, ServiceName: string, Causes: string[] = []) =>
+    problem({ ID, Kind: 'check', Node: 'web-1', CheckID: ID, ServiceName, Causes });
+  const checks = [
+    check('haproxy', 'haproxy', ['nginx']),
+    check('nginx', 'nginx'),
+    check('nginx:repair', 'nginx'),
+  ];
+  const [text] = formatEntries([service('nginx'), service('haproxy'), ...checks], plainDisplay);
+  expect(text!.match(/cause +\S+/g)).toEqual([expect.stringMatching(/web-1\/nginx,?$/)]);
+  expect(text!.match(/affects/g)).toHaveLength(3);
+});
