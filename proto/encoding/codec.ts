@@ -35,6 +35,7 @@ for (const type of foreignExtensions) {
 
 const packOptions = { int64AsType: 'number', copyBuffers: false } as const;
 const packr = new Packr({ ...packOptions, useRecords: false });
+const recordPackr = new Packr({ ...packOptions, useRecords: true });
 
 const byteOrderMark = Buffer.from('\ufeff');
 
@@ -44,6 +45,14 @@ const byteOrderMark = Buffer.from('\ufeff');
  */
 export function encode(value: unknown, limit?: CodecLimit): Uint8Array {
   return encodeWith(packr, value, limit);
+}
+
+/**
+ * Like `encode`, but writes the keys only for the first of the objects that have the same keys (msgpackr:
+ * records). `decode` reads the result, and `decodeUntrusted` does not.
+ */
+export function encodeKeysOnce(value: unknown): Uint8Array {
+  return encodeWith(recordPackr, value, undefined);
 }
 
 function encodeWith(packer: Packr, value: unknown, limit: CodecLimit | undefined): Uint8Array {

@@ -10,11 +10,12 @@ import { siteOrMetaOf } from '../fsm/site-members.ts';
 import { causes } from './level-9-causes.ts';
 import { pruned } from './level-9-pruned.ts';
 import { secrets } from './level-9-secrets.ts';
+import { snapshots } from './level-9-snapshots.ts';
 import { uplink } from './level-9-uplink.ts';
 import { zones } from './level-9-zones.ts';
 import { type Step, was } from './step.ts';
 
-const parts = [causes, pruned, secrets, uplink, zones];
+const parts = [causes, pruned, secrets, snapshots, uplink, zones];
 
 export const level9: Step = {
   level: 9,
