@@ -2,7 +2,6 @@
 
 import { pruneField } from '../fsm/applied/store-command.ts';
 import { silencesAfterForceLeave } from '../fsm/enrollment/retire-node.ts';
-import { acknowledgements } from './level-9-acknowledgements.ts';
 import { type StepPart, was } from './step.ts';
 
 export const pruned: StepPart = {
@@ -11,6 +10,5 @@ export const pruned: StepPart = {
     was(pruneField, () => ({})),
     // `force-leave` ended all silences of the host.
     was(silencesAfterForceLeave, () => ({})),
-    ...acknowledgements.formerRules,
   ],
 };
