@@ -21,6 +21,7 @@ import type { SoftState } from '../raft/core/ready.ts';
 import type { SizeLimit } from '../state/fsm/catalog/size-limit.ts';
 import type { Blocker } from '../state/fsm/catalog/turns.ts';
 import { AgentMonitor } from './agent-monitor.ts';
+import { storeChoices } from './applied/choice-plan.ts';
 import { monitorCronJobs } from './applied/cron-jobs.ts';
 import { Autopilot, type AutopilotLimits } from './autopilot.ts';
 import { monitorClock } from './clock-monitor.ts';
@@ -112,6 +113,7 @@ const tasks: readonly LeaderTask[] = [
   createLinkKey,
   storeFirstTimezone,
   followTimezone,
+  storeChoices,
   monitorOutages,
   expireProblems,
   expireMaintenance,

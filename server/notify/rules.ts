@@ -4,12 +4,12 @@ import type { Endpoint } from '../../proto/runtime/host.ts';
 import { Notifier } from '../../proto/runtime/tasks/notifier.ts';
 import { alignedMs } from '../../proto/runtime/tasks/tasks.ts';
 import { destinationName, destinationsOf, findAppliedError } from '../../proto/schema/notify/applied.ts';
-import { withoutRest } from '../../proto/schema/notify/audience.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
 import { notifyConfigOf } from '../../proto/schema/notify/config-of.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
 import type { NotifySettings } from '../../proto/schema/notify/settings.ts';
 import type { NotifyFindings } from '../../proto/schema/rpc/notify.ts';
+import { choicesInUse, configWith } from '../state/fsm/applied/receiver-choices.ts';
 import { storesUnwrittenZones } from '../state/fsm/applied/zones.ts';
 import { ruleOf } from '../state/fsm/former-rules.ts';
 import type { MessageSettings } from '../state/fsm/notify/message-settings.ts';
@@ -18,7 +18,6 @@ import { Destinations, type DestinationsPorts } from './applied/destinations.ts'
 import { allRules } from './applied/findings.ts';
 import { type RulesCopy, SavedCopy, type SavedCopyPorts } from './applied/saved-copy.ts';
 import type { NotifyPorts, Receiver } from './notification.ts';
-import { stillLimited } from './records/limited-receivers.ts';
 
 interface RulesPorts extends DestinationsPorts, SavedCopyPorts {
   /** The time zone of this host. It holds until the cluster has stored one. */
@@ -79,29 +78,24 @@ export class NotifyRules implements NotifyPorts {
     const config = applied ?? own;
     if (config === null) return null;
     const [{ pageUrl }, timezone] = [this.messageSettings(), this.timezone()];
-    const limited = this.#limitedIn(config);
+    const state = this.#state?.();
+    const choices = state && ruleOf(state, choicesInUse)(config, this.#current.choices ?? [], state);
     // Until the upgrade is finalized, an applied route without a zone is in UTC.
     const follows = applied === null || ruleOf(this.#state!(), storesUnwrittenZones)();
-    const key = JSON.stringify([pageUrl, timezone, limited, follows]);
-    if (pageUrl === config.pageUrl && timezone === 'UTC' && !config.timezone && limited.length === 0)
-      return config;
+    const key = JSON.stringify([pageUrl, timezone, [...(choices?.values() ?? [])], follows]);
     if (this.#completed?.from !== config || this.#completed.key !== key) {
-      const routes = withoutRest(config.routes, limited).map((route) =>
+      const chosen = choices ? configWith(config, choices) : config;
+      const routes = chosen.routes.map((route) =>
         follows && route.hours?.isInClusterZone ? { ...route, hours: { ...route.hours, timezone } } : route,
       );
-      this.#completed = { from: config, key, to: { ...config, routes, pageUrl, timezone } };
+      const isComplete = pageUrl === config.pageUrl && timezone === 'UTC' && !config.timezone;
+      this.#completed = {
+        from: config,
+        key,
+        to: isComplete ? chosen : { ...chosen, routes, pageUrl, timezone },
+      };
     }
     return this.#completed.to;
-  }
-
-  /** Returns the receivers and routes that would be in use with this block. */
-  configOf(block: NotifySettings): NotifyConfig {
-    const config = notifyConfigOf(block);
-    return { ...config, routes: withoutRest(config.routes, this.#limitedIn(config)) };
-  }
-
-  #limitedIn(config: NotifyConfig): string[] {
-    return this.#state === null ? [] : stillLimited(this.#state(), config);
   }
 
   /** Returns the time zone of the cluster, in which every time of day is meant that names none. */
@@ -144,7 +138,7 @@ export class NotifyRules implements NotifyPorts {
    */
   update(): void {
     if (this.#state === null) return;
-    const { term, index, appliedNotify: source, messageSettings } = this.#state();
+    const { term, index, appliedNotify: source, receiverChoices: choices, messageSettings } = this.#state();
     if (messageSettings !== this.#ofPage) {
       this.#ofPage = messageSettings;
       this.#ports.onChange();
@@ -155,9 +149,14 @@ export class NotifyRules implements NotifyPorts {
       // Comparing a string with itself takes no time, whereas an equal string from a file is compared in
       // full.
       current.source = source;
+      if (choices === current.choices) return;
+      const before = this.#completed?.to;
+      this.#current = { ...current, term, index, choices };
+      this.#changed.notify();
+      if (before !== undefined && this.config() !== before) this.#ports.onChange();
       return;
     }
-    this.#current = { clusterId: current.clusterId, term, index, source };
+    this.#current = { clusterId: current.clusterId, term, index, source, choices };
     this.reload();
     this.#ports.onChange();
   }

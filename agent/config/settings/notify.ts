@@ -3,6 +3,7 @@
  * configuration that the server uses. The schema is in `proto/schema/notify/settings.ts`.
  */
 
+import { unroutedSeverity, unroutedText } from '../../../proto/schema/notify/audience.ts';
 import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import { reportNotifyMistakes } from '../../../proto/schema/notify/mistakes.ts';
@@ -82,6 +83,8 @@ export function checkNotify(tree: SourceObject, { complete }: Context, problems:
     );
   }
   reportNotifyMistakes(settings, { complete, datacenter: String(plainAt(tree, ['datacenter'])) }, report);
+  const unrouted = complete && unroutedSeverity(notifyConfigOf(settings));
+  if (unrouted) report('refusal', [settings.routes ? 'routes' : 'receivers'], unroutedText(unrouted));
 }
 
 /** Converts the `notify` block of a validated tree. Returns null if there is no such block. */

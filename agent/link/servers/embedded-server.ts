@@ -97,7 +97,9 @@ export interface EmbeddedServer {
   leadsAlone(): boolean;
   /** Returns the notification rules of `rollcall apply`, or null if the server uses its files. */
   appliedNotify(): AgentConfig['notify'];
-  /** Returns these rules as JSON with their `${…}` references, or ''. */
+  /** Returns why the server cannot change to these rules of its files, or null. */
+  notifyRefusal(next: AgentConfig['notify']): string | null;
+  /** Returns the applied rules as JSON with their `${…}` references, or ''. */
   appliedNotifySource(): string;
   /** Returns the secrets of the applied notification rules. */
   secrets(): readonly string[];

@@ -10,6 +10,7 @@ import type { PortTester } from '../../../proto/schema/rpc/liveness.ts';
 import { EnrollmentExchanges } from '../../../server/api/enrollment/exchanges.ts';
 import { RpcTransport } from '../../../server/api/rpc/transport.ts';
 import { checkCertificate } from '../../../server/authority.ts';
+import { reloadRefusal } from '../../../server/leader/applied/choice-plan.ts';
 import type { OutsidePorts } from '../../../server/leader/targets/outside-hosts.ts';
 import type { NotifyPorts } from '../../../server/notify/notification.ts';
 import { outdatedKey } from '../../../server/raft/consensus/history-rules.ts';
@@ -272,6 +273,10 @@ function embeddedServer(server: Server, address: Endpoint): EmbeddedServer {
     leave: () => server.leave(),
     reportExit: () => server.reportExit(),
     appliedNotify: () => (server.notifyRules.isApplied ? server.notifyRules.config() : null),
+    notifyRefusal: (next) => {
+      const state = server.consensus?.fsm.state;
+      return state && next ? reloadRefusal(state, server.notifyRules.config(), next) : null;
+    },
     appliedNotifySource: () => server.notifyRules.source,
     secrets: () => server.notifyRules.destinations.secrets,
     reload: () => void server.reload(),

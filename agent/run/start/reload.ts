@@ -1,6 +1,7 @@
 /** Passes a reloaded configuration to the parts that use it. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { ExpectedError } from '../../../proto/errors.ts';
 import { openNetworkProblem } from '../../config/open-network.ts';
 import type { AutoReload } from '../../config/reload/auto-reload.ts';
 import { Reloader } from '../../config/reload/reloader.ts';
@@ -18,7 +19,13 @@ export function makeReloader(
 ): Reloader {
   return new Reloader({
     logger,
-    read: readConfig,
+    read: async () => {
+      const next = await readConfig();
+      // Only the server knows which of the receivers are new.
+      const refusal = server?.notifyRefusal(next.notify);
+      if (refusal) throw new ExpectedError('BAD_REQUEST', `notify: ${refusal}`, { status: 500 });
+      return next;
+    },
     readSecrets: async () => {
       const { secretFiles, secrets } = current.config;
       const next = secretFiles && (await readConfig(secretFiles.namedIn));

@@ -1,6 +1,7 @@
 /** Converts the `notify` block as it is written to the form that the servers use. */
+
+import { impliedChoices, withChoices } from './choices.ts';
 import { type NotifyConfig, nobody } from './config.ts';
-import { defaultRoutesTo } from './default-routes.ts';
 import { routeOf, withReminders } from './routes.ts';
 import { listOf, ms, type NotifySettings, type Route } from './settings.ts';
 
@@ -15,13 +16,11 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
   const written = settings.routes?.map((each) =>
     withReminders(routeOf(isNobody(each) ? { ...each, receiver: [] } : each), receivers),
   );
-  const general = receivers.filter((each) => each.default !== false);
-  const ofServers = (general.length > 0 ? general : receivers).map(({ name }) => name);
   const warningsAfterMs = after === undefined || after === 'never' ? after : ms(after);
-  return {
+  const config: NotifyConfig = {
     pageUrl: pageUrlOf(settings.page_url),
     receivers,
-    routes: [...(written ?? []), ...defaultRoutesTo(receivers, written, warningsAfterMs)],
+    routes: written ?? [],
     ...(settings.routes === undefined && { hasDefaultRoutes: true }),
     ...(warningsAfterMs !== undefined && { warningsAfterMs }),
     templates: definedOnly(settings.templates ?? {}),
@@ -33,9 +32,10 @@ export function notifyConfigOf(settings: NotifySettings): NotifyConfig {
     },
     heartbeat:
       heartbeat === undefined ? null : { url: heartbeat.url, intervalMs: ms(heartbeat.interval ?? '1m') },
-    onQuorumLoss: listOf(settings.on_quorum_loss ?? ofServers),
+    onQuorumLoss: listOf(settings.on_quorum_loss ?? []),
     ...(settings.on_quorum_loss !== undefined && { hasQuorumList: true }),
   };
+  return withChoices(config, impliedChoices(config));
 }
 
 function definedOnly(values: NonNullable<NotifySettings['templates']>): NotifyConfig['templates'] {

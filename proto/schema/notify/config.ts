@@ -62,10 +62,24 @@ export interface RouteConfig {
   readonly escalation: { readonly afterMs: number; readonly receivers: readonly string[] } | null;
 }
 
+/**
+ * What a receiver gets without being named by a route or a definition:
+ *
+ * - `defaults`: the default routes, and the warnings about the servers.
+ * - `serverWarnings`: only these warnings. This is the choice for a receiver that came with a route.
+ * - `nothing`.
+ * - `open`: nothing, because nobody has chosen. Only a server that starts with a further receiver accepts that.
+ */
+export type Choice = 'defaults' | 'serverWarnings' | 'nothing' | 'open';
+/** By the name of the receiver, in the order of the receivers. */
+export type Choices = ReadonlyMap<string, Choice>;
+
 export interface NotifyConfig {
   /** Address of the web page, without a slash at the end; '' if there is none. */
   readonly pageUrl: string;
   readonly receivers: readonly ReceiverConfig[];
+  /** Set if the stored choices differ from those that the rules imply. Read it with `choicesOf`. */
+  readonly choices?: Choices;
   /** The configured routes, followed by the default routes. */
   readonly routes: readonly RouteConfig[];
   /** Set if no routes are configured. */

@@ -4,20 +4,20 @@ import { builtInChecks } from '../built-in-checks.ts';
 import { withheldLabels } from '../refused-check.ts';
 import type { NotifyConfig, RouteConfig } from './config.ts';
 import type { ReceiverConfig } from './receivers.ts';
-import { receiversIn, restOf, routeOf, withReminders, writtenRoutes } from './routes.ts';
+import { restOf, routeOf, withReminders, writtenRoutes } from './routes.ts';
 import { ms, type Route } from './settings.ts';
 
+/** `chosen` are the names of the receivers that get the default routes. */
 export function defaultRoutesTo(
   receivers: readonly ReceiverConfig[],
+  chosen: readonly string[],
   written: readonly RouteConfig[] | undefined,
   warningsAfterMs?: number | 'never',
 ): RouteConfig[] {
   const all = receivers.map(({ name }) => name);
-  // One of several receivers that a route names may be a customer's, so it gets no more unless it says so.
-  const routed = receivers.length > 1 ? receiversIn(written ?? []) : [];
   const hasRest =
     restOf({ routes: written ?? [], ...(warningsAfterMs && { warningsAfterMs }) }) !== undefined;
-  const defaults = receivers.filter((each) => each.default ?? (hasRest && !routed.includes(each.name)));
+  const defaults = receivers.filter((each) => each.default ?? (hasRest && chosen.includes(each.name)));
   const ofRest = defaults.flatMap((each) => (written && each.default === undefined ? each.name : []));
   const routes = [
     withReminders(routeOf(criticalRouteTo(all)), receivers),

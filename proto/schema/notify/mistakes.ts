@@ -5,7 +5,6 @@
 
 import type { Path } from '../../wording/key-path.ts';
 import { suggest } from '../../wording/suggest.ts';
-import { openByRoutes, openText, unroutedSeverity, unroutedText } from './audience.ts';
 import { type NotifyConfig, nobody } from './config.ts';
 import { notifyConfigOf } from './config-of.ts';
 import { indexOfJoinedAddresses, joinedAddressesText } from './joined-addresses.ts';
@@ -53,11 +52,6 @@ export function reportNotifyMistakes(
   // receiver is used only through that default, the operator probably forgot it in the routes.
   const config = notifyConfigOf({ on_quorum_loss: [], ...settings });
   if (routes.length > 0) checkRoutes(config, datacenter, report);
-  if (!complete) return;
-  const open = openByRoutes(config);
-  for (const name of open) report('refusal', ['receivers', names.indexOf(name)], openText(name));
-  const unrouted = open.length === 0 && unroutedSeverity(config);
-  if (unrouted) report('refusal', [settings.routes ? 'routes' : 'receivers'], unroutedText(unrouted));
 }
 
 /** With a `refusal`, the rules can be used, but must not be accepted as new ones. */

@@ -71,7 +71,7 @@ const common = {
     .boolean('must be true or false')
     .optional()
     .describe(
-      'With `true`, the receiver gets everything. With `false`, it gets only what names it. Without the key, it gets what no route takes; that is refused if it leaves open what a receiver is to get.',
+      'With `true`, the receiver gets everything. With `false`, it gets only what names it. Without the key, the first receiver gets what no route takes. A further one needs the key, unless a route or a definition in the same change names it, and then gets only what names it. The servers store that choice, and only this key changes it.',
     ),
   repeat: text((value) => {
     const parsed = parseDuration(value);

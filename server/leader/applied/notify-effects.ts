@@ -6,7 +6,6 @@
 import { ExpectedError } from '../../../proto/errors.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { destinationName } from '../../../proto/schema/notify/applied.ts';
-import { openText } from '../../../proto/schema/notify/audience.ts';
 import type { NotifyConfig, RouteConfig } from '../../../proto/schema/notify/config.ts';
 import { namesInRoutes } from '../../../proto/schema/notify/route-mistakes.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
@@ -26,11 +25,10 @@ import {
   type Losses,
   lossTexts,
   namesIn,
-  openReceivers,
   placeOf,
   type Rules,
-  receiversRefusal,
   storedDefinitions,
+  unknownReceiverText,
 } from './who-is-told.ts';
 
 const listedMax = 100;
@@ -113,8 +111,8 @@ export function* findUnknownNames(
 }
 
 /**
- * Throws BAD_REQUEST if a definition would name a receiver that `after` does not have, or for which it leaves
- * open what that is to get. A stored name that already has such a fault stops no other change.
+ * Throws BAD_REQUEST if a definition would name a receiver that `after` does not have. A stored name that
+ * is already unknown stops no other change.
  */
 export function* requireNamedReceivers(
   state: Readonly<State>,
@@ -125,7 +123,7 @@ export function* requireNamedReceivers(
   const counts = { fleet_checks: 0, targets: 0, cron_jobs: 0 };
   for (const { kind, definition } of given) {
     const at = `${kind}[${counts[kind]++}].receivers`;
-    const text = receiversRefusal(definition, after);
+    const text = unknownReceiverText(definition, after);
     if (text !== null) throw new ExpectedError('BAD_REQUEST', `${at}: ${text}`);
   }
   const gone = new Set([...removed, ...given.map((each) => each.before)]);
@@ -137,11 +135,6 @@ export function* requireNamedReceivers(
     );
     if (name !== undefined && !gone.has(row)) throw stillNamed(placeOf(row), name, row.isFromPage);
   }
-  const kept = [...stored].flatMap(([row, definition]) => (gone.has(row) ? [] : definition));
-  const wasOpen = openReceivers(before, kept);
-  const open = openReceivers(after, kept).find((name) => !wasOpen.includes(name));
-  if (open !== undefined)
-    throw new ExpectedError('BAD_REQUEST', `a definition names "${open}", so ${openText(open)}`);
 }
 
 /** Returns the error for the removal of a receiver that `place` names. */

@@ -136,9 +136,13 @@ function isInPlace(path: Path, given: unknown, stored: unknown): boolean {
   return nameOf(`${shown![at - 1]}`) === nameOf(`${before![at - 1]}`);
 }
 
-/** Returns the applied block as `rollcall export` prints it. */
-export function exportedNotify(block: NotifySettings): object {
-  const { receivers, heartbeat } = block;
+/** Returns the applied block as `rollcall export` prints it. `defaults` get the default routes. */
+export function exportedNotify(block: NotifySettings, defaults: readonly string[] = []): object {
+  const { heartbeat } = block;
+  // A new cluster gives the default routes to the first receiver, so that must not be a customer's.
+  const rankOf = ({ name, default: key }: { name: string; default?: boolean | undefined }) =>
+    Number(key !== undefined || !defaults.includes(name));
+  const receivers = block.receivers?.toSorted((a, b) => rankOf(a) - rankOf(b));
   return {
     ...block,
     ...(receivers && { receivers: receivers.map((receiver) => hideSecrets(receiver)) }),

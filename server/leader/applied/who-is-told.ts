@@ -7,7 +7,6 @@ import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
 import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
 import type { AppliedDefinitions, DefinitionKind } from '../../../proto/schema/definitions/applied.ts';
-import { openIfNamed, openText } from '../../../proto/schema/notify/audience.ts';
 import type { NotifyConfig, RouteConfig } from '../../../proto/schema/notify/config.ts';
 import {
   defaultReceivers,
@@ -58,21 +57,6 @@ export function unknownReceiverText(definition: Definition, { receivers }: Rules
   return unknown === undefined
     ? null
     : `there is no receiver "${unknown}": ${receiverHint(unknown, receivers)}`;
-}
-
-/** Says why the `receivers` of a definition cannot be stored with these rules. Returns null if they can. */
-export function receiversRefusal(definition: Definition, rules: Rules): string | null {
-  if (!definition.receivers?.length) return null;
-  const [open] = openReceivers(rules, [definition]);
-  return unknownReceiverText(definition, rules) ?? (open === undefined ? null : openText(open));
-}
-
-/** Returns the receivers that these definitions name, although they get everything without having said so. */
-export function openReceivers(rules: Rules, definitions: Iterable<Definition>): string[] {
-  const named = new Set([...definitions].flatMap(({ receivers = [] }) => receivers));
-  return rules.receivers.some((each) => each.default === undefined && named.has(each.name))
-    ? openIfNamed(rules).filter((name) => named.has(name))
-    : [];
 }
 
 export function placeOf({ kind, name, isFromPage }: AppliedRow): string {

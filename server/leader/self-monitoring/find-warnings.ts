@@ -7,6 +7,7 @@ import type { ServerId } from '../../../proto/raft/raft.ts';
 import { freeBytesMin } from '../../../proto/runtime/store/free-space.ts';
 import { shortenedText } from '../../../proto/schema/bounded.ts';
 import { generalReceivers, unroutedAdvice, unroutedSeverity } from '../../../proto/schema/notify/audience.ts';
+import { choicesOf, receiversWith } from '../../../proto/schema/notify/choices.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { memberWithId } from '../../gossip-view.ts';
 import { findingTexts } from '../../notify/applied/findings.ts';
@@ -115,7 +116,8 @@ function deliveryWarning(
   // A receiver with `default: false` may be a customer's chat, so it is told only if no other works. If the
   // failing receiver is reachable and only rejected a message, it may accept this one.
   const others = all.filter((each) => each.name !== name);
-  const usual = others.filter((each) => each.default !== false || draft.receivers.includes(each.name));
+  const ofServers = receiversWith(choicesOf(leader.notify.config()!), 'defaults', 'serverWarnings');
+  const usual = others.filter((each) => ofServers.includes(each.name) || draft.receivers.includes(each.name));
   const general = generalReceivers(leader.notify.config()!);
   const isGeneral = (each: ReceiverConfig) => general.has(each.name);
   const works = (each: ReceiverConfig) =>

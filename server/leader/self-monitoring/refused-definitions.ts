@@ -4,7 +4,7 @@ import { mapSliced } from '../../../proto/runtime/slices/lists.ts';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { shortenedText } from '../../../proto/schema/bounded.ts';
 import { definitionKindNames, definitionKinds } from '../../../proto/schema/constants.ts';
-import { openText } from '../../../proto/schema/notify/audience.ts';
+import { openText, receiversWith } from '../../../proto/schema/notify/choices.ts';
 import { abbreviationError, abbreviationsIn } from '../../../proto/time/zone-names.ts';
 import { formatPath } from '../../../proto/wording/key-path.ts';
 import { unreadableText } from '../../state/fsm/applied/definitions.ts';
@@ -13,16 +13,14 @@ import type { WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { appliedBlock } from '../applied/receiver-plan.ts';
-import { noRules, openReceivers } from '../applied/who-is-told.ts';
 import type { LeaderContext } from '../context.ts';
 import { draftOf } from './find-warnings.ts';
 
 export function* findDefinitionWarnings(leader: LeaderContext): Work<WarningDraft[]> {
   const rows = definitionKinds.flatMap((kind) => [...leader.state().applied[kind].values()]);
   const texts = (yield* mapSliced(rows, mistakeOf)).filter((text) => text !== '');
-  const definitions = rows.flatMap((row) => parsedOrNull(row.kind, row) ?? []);
-  for (const name of openReceivers(leader.notify.config() ?? noRules, definitions))
-    texts.push(`A definition names "${name}", so ${openText(name)}.`);
+  for (const name of receiversWith(leader.notify.config()?.choices ?? new Map(), 'open'))
+    texts.push(`A new receiver gets only what names it, because ${openText(name)}.`);
   texts.push(...storedAbbreviations(leader.state()));
   if (texts.length === 0) return [];
   const { isOpen: _, ...draft } = draftOf(leader, 'config', 'definitions', leader.id);

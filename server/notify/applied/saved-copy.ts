@@ -7,12 +7,14 @@ import { messageOf } from '../../../proto/errors.ts';
 import type { Disk } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import { readJson, writeJsonAtomically } from '../../../proto/runtime/store/atomic-file.ts';
+import { choiceRows } from '../../state/fsm/applied/receiver-choices.ts';
 
 const savedCopy = z.object({
   clusterId: z.string(),
   term: z.number(),
   index: z.number(),
   source: z.string(),
+  choices: choiceRows.optional(),
 });
 
 /** The JSON of applied rules, with the position in the Raft log at which this server got them. */
@@ -27,7 +29,7 @@ export interface SavedCopyPorts {
 export class SavedCopy {
   readonly #ports: SavedCopyPorts;
   readonly #path: string;
-  #source = '';
+  #saved: Pick<RulesCopy, 'source' | 'choices'> = { source: '' };
 
   constructor(ports: SavedCopyPorts) {
     this.#ports = ports;
@@ -38,15 +40,16 @@ export class SavedCopy {
   async load(clusterId: string): Promise<RulesCopy> {
     const { data } = savedCopy.safeParse(await readJson(this.#ports.disk, this.#path).catch(() => null));
     const copy = data?.clusterId === clusterId ? data : { clusterId, term: 0, index: 0, source: '' };
-    this.#source = copy.source;
+    this.#saved = copy;
     return copy;
   }
 
   async save(current: RulesCopy): Promise<void> {
-    if (current.source === this.#source) return;
+    const { source, choices } = this.#saved;
+    if (current.source === source && (source === '' || current.choices === choices)) return;
     try {
       await writeJsonAtomically(this.#ports.disk, this.#path, current);
-      this.#source = current.source;
+      this.#saved = current;
     } catch (error) {
       this.#ports.logger.warn(`cannot save a copy of the applied notification rules: ${messageOf(error)}`);
     }

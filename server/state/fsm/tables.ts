@@ -5,6 +5,7 @@
 
 import { aclTable } from './acl/table.ts';
 import { prunedTable } from './applied/pruned-table.ts';
+import { receiverChoicesTable } from './applied/receiver-choices.ts';
 import { appliedTable } from './applied/table.ts';
 import { zonesTable } from './applied/zones.ts';
 import { responseTimesTable } from './availability/response-times.ts';
@@ -74,6 +75,7 @@ export const tableList = [
   problemsTable,
   appliedTable,
   zonesTable,
+  receiverChoicesTable,
   // This table comes after the applied definitions, because a restore erases the rows of those that are back.
   prunedTable,
   // This table comes after the problems table, which decides whether a removed node is expected back.

@@ -45,6 +45,7 @@ export const leaderCommands = [
     'notify.linkKey',
     'cluster.timezone',
     'zones.follow',
+    'receivers.choices',
     'restart.expire',
     'pruned.expire',
   ],

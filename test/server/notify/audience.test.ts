@@ -1,16 +1,12 @@
 /** Who gets what no route takes, which rules are refused, and what a customer's chat may read. */
 import { describe, expect, test } from 'vitest';
-import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
+import { generalReceivers, unroutedSeverity } from '../../../proto/schema/notify/audience.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import { reportNotifyMistakes } from '../../../proto/schema/notify/mistakes.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { type NotifySettings, notifySchema } from '../../../proto/schema/notify/settings.ts';
 import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
-import { stillLimited } from '../../../server/notify/records/limited-receivers.ts';
-import { callLeader } from '../../sim/system/applying.ts';
 import { TestCluster, until } from '../cluster.ts';
-import { startSystem } from '../leader/self-monitoring/system.ts';
-import { apply, noRules } from './applied-rules.ts';
 import { setCheck } from './commands.ts';
 import { TestReceivers, webhook } from './receivers.ts';
 import { Scenario } from './scenario.ts';
@@ -76,21 +72,7 @@ test.each([
 test.each([
   [[ops, acme], undefined, undefined],
   [[ops, acme], [forShop('acme'), { receiver: 'ops' }], undefined],
-  [
-    [ops, acme],
-    [forShop('acme')],
-    /^refusal receivers.1: it is open .*"acme".*default: true.*default: false/,
-  ],
-  [
-    [off(acme)],
-    undefined,
-    /^refusal receivers: nobody would hear of the failures.*default: true.*receiver: nobody/,
-  ],
-  [
-    [off(ops)],
-    [{ receiver: 'ops', match: { severity: 'critical' } }],
-    /^refusal routes: nobody would hear of the warnings/,
-  ],
+  [[ops, acme], [forShop('acme')], undefined],
   [[ops], [{ receiver: 'nobody' }, forShop('ops')], /^error routes.1: .*put that route later/],
   [[ops], [{ receiver: 'ops' }, forShop('nobody')], /^warning routes.1: routes.0. sends all of it anyway/],
   [[ops], [{ ...forShop('nobody'), hours: '22:00-06:00' }], /^error routes.0.hours: has no effect/],
@@ -100,25 +82,13 @@ test.each([
   );
 });
 
-test('a definition cannot name one of two receivers that has not said what it gets', async () => {
-  const { system } = await startSystem(1, noRules);
-  const put = (receivers?: string[]) =>
-    callLeader(system, 'fleet.put', {
-      definitions: [{ kind: 'targets', source: JSON.stringify(target('shop', { receivers })) }],
-      ...{ prune: false, dryRun: false, by: '' },
-    });
-  await apply(system, { receivers: [ops] });
-  await put(['ops']);
-  await expect(apply(system, { receivers: [off(acme)] })).rejects.toThrow(
-    'whether the receiver "ops" is to get everything',
-  );
-  await apply(system, { receivers: [on(ops), acme] });
-  await expect(put(['acme'])).rejects.toThrow('whether the receiver "acme" is to get everything');
-  await put(['ops']);
-  await apply(system, { routes: [forShop('acme')] });
-  await put(undefined);
-  const removal = callLeader(system, 'receiver.removeNamed', { names: ['ops'], dryRun: false, by: '' });
-  await expect(removal).rejects.toThrow('whether the receiver "acme" is to get everything');
+test.each([
+  [[ops, acme], [forShop('acme')], undefined],
+  [[ops, acme], [forShop('acme'), forShop('ops')], 'critical'],
+  [[off(acme)], undefined, 'critical'],
+  [[off(ops)], [{ receiver: 'ops', match: { severity: 'critical' as const } }], 'warning'],
+])('the receivers %j with the routes %j leave nobody for: %s', (receivers, routes, severity) => {
+  expect(unroutedSeverity(notifyConfigOf({ receivers, routes }))).toBe(severity);
 });
 
 test.each([
@@ -172,52 +142,6 @@ describe('the id of a check selects its items', () => {
     run.seconds(120);
     expect(run.sent.map(({ alerts }) => alerts[0]!.check)).toEqual(['disks:/']);
   });
-});
-
-describe('an upgrade', () => {
-  const limited = { receivers: [ops], routes: [forShop('ops')] };
-  /** Leaves the record of the receiver as the previous release writes it. */
-  function upgraded(settings: NotifySettings) {
-    const run = new Scenario();
-    run.restart(settings);
-    run.seconds(1);
-    const { state } = run.fsm.fsm;
-    const { getsDefaults: _, ...record } = state.notify.get('receiver/ops') as Record<string, unknown>;
-    state.notify.set('receiver/ops', record);
-    return { run, state };
-  }
-
-  test('gives a receiver with routes no more, also under another name or URL', () => {
-    const { state } = upgraded(limited);
-    expect(stillLimited(state, notifyConfigOf(limited))).toEqual(['ops']);
-    expect(
-      stillLimited(state, notifyConfigOf({ routes: [], receivers: [{ ...ops, name: 'team' }] })),
-    ).toEqual(['team']);
-    expect(
-      stillLimited(state, notifyConfigOf({ ...limited, receivers: [{ ...ops, url: acme.url }] })),
-    ).toEqual(['ops']);
-    expect(stillLimited(state, notifyConfigOf({ routes: [], receivers: [acme] }))).toEqual([]);
-  });
-
-  test('lets a receiver that got everything keep the rest after its first route', () => {
-    const { run, state } = upgraded({ receivers: [ops] });
-    run.restart({ receivers: [ops] });
-    run.seconds(1);
-    expect(stillLimited(state, notifyConfigOf(limited))).toEqual([]);
-  });
-});
-
-test('a customer whose route is removed gets no more', () => {
-  const run = new Scenario();
-  run.restart({ receivers: [on(ops), acme], routes: [forShop('acme')] });
-  run.seconds(1);
-  const limitedWith = (...receivers: ReceiverConfig[]) =>
-    stillLimited(run.fsm.fsm.state, notifyConfigOf({ receivers, routes: [] }));
-  expect([limitedWith(on(ops), acme), limitedWith(ops, acme), limitedWith(acme)]).toEqual([
-    ['acme'],
-    ['acme'],
-    [],
-  ]);
 });
 
 test('a receiver for which the routes leave nothing reads no names', () => {

@@ -6,11 +6,13 @@ import { notifySettings } from '../../sim/system/receivers.ts';
 import { startSystem } from '../leader/self-monitoring/system.ts';
 import { apply, noRules, steady } from './applied-rules.ts';
 
+const forEverything = notifySettings.receivers!.map((each) => ({ ...each, default: true }));
+
 test('moving the rules from files to apply and back notifies no open problem again', async () => {
   const { system, wait, told, setShop } = await startSystem(1);
   setShop(false);
   await wait(70);
-  for (const notify of [{ receivers: notifySettings.receivers }, 'files']) {
+  for (const notify of [{ receivers: forEverything }, 'files']) {
     expect((await apply(system, notify)).rerouted.count).toBe(0);
     await wait(20);
   }
@@ -22,7 +24,7 @@ test('moving the rules from files to apply and back notifies no open problem aga
 test('a receiver that the servers do not allow is not used, and the other receivers are told', async () => {
   const { system, wait, told, setShop } = await startSystem(3, noRules);
   const { warnings } = await apply(system, {
-    receivers: [steady, { name: 'run', type: 'exec', args: ['/bin/true'] }],
+    receivers: [steady, { name: 'run', type: 'exec', args: ['/bin/true'], default: true }],
   });
   expect(warnings).toEqual([
     expect.stringMatching(/^on \S+, \S+ .*\S+, the receiver run cannot be used, .*allow: \[programs\]/),
@@ -55,7 +57,7 @@ test('messages use the link and the time zone of the web page, unless a file has
 
 test('a message that waited for a removed receiver says why it was not delivered', async () => {
   const { system, wait, setShop } = await startSystem(1, noRules);
-  await apply(system, { receivers: notifySettings.receivers });
+  await apply(system, { receivers: forEverything });
   system.receivers.block(system.servers, ['unsteady']);
   setShop(false);
   await wait(70);

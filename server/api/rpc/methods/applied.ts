@@ -9,6 +9,7 @@ import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
 import { definitionKinds } from '../../../../proto/schema/constants.ts';
+import { defaultReceivers } from '../../../../proto/schema/notify/routes.ts';
 import { appliedRpc } from '../../../../proto/schema/rpc/applied.ts';
 import { sortedBy, sortKeyOf } from '../../../../proto/wording/node-title.ts';
 import { announceDelayMs, workIndex, workOf } from '../../../leader/applied/agent-work.ts';
@@ -162,6 +163,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
         ...(hasPageKeys && { statusKeys: page.statusKeys }),
         ...command,
         ...pruning,
+        ...(notify.choices && { choices: notify.choices }),
         author: storedAuthorOf(plan, author),
         ...(page.changes.length > 0 && { statusPage: page.source }),
       });
@@ -190,9 +192,10 @@ export const appliedMethods = defineMethods(appliedRpc, {
       );
       if (editor !== null) return { definitions, notify: '', isPartial: true };
       const { appliedNotify, appliedStatusPage } = consensus.fsm.state;
+      const defaults = defaultReceivers(context.notify.config()?.routes ?? []);
       return {
         definitions,
-        notify: appliedNotify && JSON.stringify(exportedNotify(JSON.parse(appliedNotify))),
+        notify: appliedNotify && JSON.stringify(exportedNotify(JSON.parse(appliedNotify), defaults)),
         ...(appliedStatusPage !== '' && { statusPage: appliedStatusPage }),
       };
     },

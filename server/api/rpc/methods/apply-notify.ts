@@ -9,10 +9,13 @@ import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import { useFiles } from '../../../../proto/schema/notify/applied.ts';
 import { unroutedSeverity, unroutedText } from '../../../../proto/schema/notify/audience.ts';
+import { openText } from '../../../../proto/schema/notify/choices.ts';
+import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { isTimezone } from '../../../../proto/schema/notify/hours.ts';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import type { Rerouted, Uncompared } from '../../../../proto/schema/rpc/applied.ts';
 import type { ZoneMove } from '../../../../proto/schema/rpc/zone-move.ts';
+import { type ChoicePlan, planChoices } from '../../../leader/applied/choice-plan.ts';
 import {
   findRerouted,
   findUnknownRouteNames,
@@ -61,7 +64,7 @@ export function zoneMoveOf(
 ): ZoneMove | undefined {
   const from = notify.timezone();
   if (from === timezone) return undefined;
-  const ofBlock = block && ruleOf(fsm.state, storesUnwrittenZones)() ? notify.configOf(block) : null;
+  const ofBlock = block && ruleOf(fsm.state, storesUnwrittenZones)() ? notifyConfigOf(block) : null;
   const { routes } = (block === null ? notify.configInFiles() : ofBlock) ?? noRules;
   return { from, ...findMoved(fsm.state, others, routes, page) };
 }
@@ -74,7 +77,9 @@ export async function prepareNotify(
   params: ParamsOf<'fleet.put'>,
   others: Plan,
   request: MethodRequest,
-): Promise<NotifyPlan & { rerouted: Rerouted; uncompared?: readonly Uncompared[] | undefined }> {
+): Promise<
+  NotifyPlan & ChoicePlan['field'] & { rerouted: Rerouted; uncompared?: readonly Uncompared[] | undefined }
+> {
   const { context, consensus, caller } = request;
   const { isForPage = false } = params;
   const prune = prunesRules(params, request);
@@ -119,10 +124,18 @@ export async function prepareNotify(
   const ofServers = review
     ? []
     : serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
-  const after = (plan.block === null ? notify.configInFiles() : notify.configOf(plan.block)) ?? noRules;
-  // The file alone may be clear, while a receiver that has been limited stays so.
+  const written = (plan.block === null ? notify.configInFiles() : null) ?? notifyConfigOf(plan.block ?? {});
+  const named = others.given.flatMap(({ definition }) => definition.receivers ?? []);
+  const { config: after, open: unchosen, field } = planChoices(state, current, written, { named, prune });
+  if (unchosen !== undefined) {
+    const at = plan.block?.receivers?.findIndex(({ name }) => name === unchosen);
+    throw new ExpectedError(
+      'BAD_REQUEST',
+      `notify${at === undefined ? '' : `.receivers[${at}]`}: ${openText(unchosen)}`,
+    );
+  }
   const isRerouted = plan.changes.some(({ kind, name }) => kind === 'receivers' || name === 'routes');
-  const unheard = isRerouted && plan.block !== null && unroutedSeverity(after);
+  const unheard = isRerouted && unroutedSeverity(after);
   if (unheard) throw new ExpectedError('BAD_REQUEST', `notify: ${unroutedText(unheard)}`);
   const access = caller.access();
   function* steps() {
@@ -139,6 +152,7 @@ export async function prepareNotify(
     const unrouted = yield* checkReceivers(after);
     return {
       ...plan,
+      ...field,
       uncompared: review?.uncompared,
       rerouted,
       warnings: [...plan.warnings, ...ofNames, ...unrouted, ...ofServers],

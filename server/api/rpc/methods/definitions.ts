@@ -15,7 +15,7 @@ import { effectsOf } from '../../../leader/applied/effects.ts';
 import type { Author, Plan } from '../../../leader/applied/plan.ts';
 import { returnWarnings } from '../../../leader/applied/pruned.ts';
 import { findExposure } from '../../../leader/applied/status-page-edit.ts';
-import { findLosses, lossTexts, noRules, receiversRefusal } from '../../../leader/applied/who-is-told.ts';
+import { findLosses, lossTexts, noRules, unknownReceiverText } from '../../../leader/applied/who-is-told.ts';
 import { userNameOf } from '../../../state/fsm/acl/user-name.ts';
 import { parsed } from '../../../state/fsm/applied/definitions.ts';
 import { editableRow, isPaused } from '../../../state/fsm/applied/edit-commands.ts';
@@ -79,7 +79,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
         ),
       );
       const { plan, name } = edit;
-      const message = receiversRefusal(plan.given[0]!.definition, context.notify.config() ?? noRules);
+      const message = unknownReceiverText(plan.given[0]!.definition, context.notify.config() ?? noRules);
       if (message !== null) throw invalidFields([{ path: ['receivers'], message }]);
       const exposure = findExposure(state, plan);
       if (exposure !== null && (author.isEditor || exposure.key === 'title'))

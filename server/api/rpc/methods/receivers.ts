@@ -5,15 +5,15 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary } from '../../../../proto/schema/api/definitions.ts';
-import { openByRoutes, openText, unroutedSeverity } from '../../../../proto/schema/notify/audience.ts';
-import type { NotifyConfig } from '../../../../proto/schema/notify/config.ts';
+import { unroutedSeverity } from '../../../../proto/schema/notify/audience.ts';
+import { openText } from '../../../../proto/schema/notify/choices.ts';
 import { notifyConfigOf, pageUrlOf } from '../../../../proto/schema/notify/config-of.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
-import { restReceivers } from '../../../../proto/schema/notify/routes.ts';
 import { receiversRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import type { Destination } from '../../../../proto/secrets/secrets.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { zoneError } from '../../../../proto/time/zone-names.ts';
+import { type ChoicePlan, planChoices } from '../../../leader/applied/choice-plan.ts';
 import { parseHeartbeat, planHeartbeat } from '../../../leader/applied/heartbeat-plan.ts';
 import { hideSecrets } from '../../../leader/applied/notify-secrets.ts';
 import { erasure } from '../../../leader/applied/pruned.ts';
@@ -29,12 +29,7 @@ import {
   requireSameReceiver,
   unusable,
 } from '../../../leader/applied/receiver-plan.ts';
-import {
-  findLosses,
-  lossTexts,
-  openReceivers,
-  storedDefinitions,
-} from '../../../leader/applied/who-is-told.ts';
+import { findLosses, lossTexts } from '../../../leader/applied/who-is-told.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead, type MethodRequest } from '../method.ts';
 import { askServers } from './apply-notify.ts';
@@ -73,8 +68,7 @@ export const receiverMethods = defineMethods(receiversRpc, {
       if (seen !== null) requireSameReceiver(fsm.state, seen);
       const receiver = parseReceiver(fsm.state, tryParseJson(source));
       const answers = await askServers({ receivers: [receiver] }, request);
-      const plan = planReceiver(fsm.state, receiver, seen, answers);
-      await requireClearRules(plan, request);
+      const plan = withChoicePlan(planReceiver(fsm.state, receiver, seen, answers), request, receiver.name);
       const losses = await lossesOf(plan, request);
       if (!dryRun) await propose(plan, by, true, request);
       return { ...shown(fsm.state, receiver), warnings: plan.warnings, losses };
@@ -86,8 +80,7 @@ export const receiverMethods = defineMethods(receiversRpc, {
       const { fsm } = request.consensus;
       const answers = await askServers({}, request);
       requireSameReceiver(fsm.state, seen);
-      const plan = planReceiverRemoval(fsm.state, [seen.name], answers);
-      await requireClearRules(plan, request);
+      const plan = withChoicePlan(planReceiverRemoval(fsm.state, [seen.name], answers), request);
       await propose(plan, by, true, request);
       return {};
     },
@@ -96,10 +89,11 @@ export const receiverMethods = defineMethods(receiversRpc, {
     ...write,
     handle: async ({ names, dryRun, by }, request) => {
       const answers = await askServers({}, request);
-      const plan = planReceiverRemoval(request.consensus.fsm.state, [...new Set(names)], answers);
-      const { changes } = plan;
-      if (changes.length > 0) await requireClearRules(plan, request);
-      const losses = changes.length === 0 ? [] : await lossesOf(plan, request);
+      const removal = planReceiverRemoval(request.consensus.fsm.state, [...new Set(names)], answers);
+      const { changes } = removal;
+      const chosen = changes.length > 0 ? withChoicePlan(removal, request) : undefined;
+      const plan = chosen ?? removal;
+      const losses = chosen ? await lossesOf(chosen, request) : [];
       const all = [...changes, ...(plan.erased ?? []).map(erasure)];
       const offset = dryRun || all.length === 0 ? 0 : await propose(plan, by, false, request);
       return { changes: all, warnings: [...plan.warnings, ...losses], offset };
@@ -175,39 +169,24 @@ export const receiverMethods = defineMethods(receiversRpc, {
   },
 });
 
-/** Throws BAD_REQUEST if the change of one receiver would change what another one gets, or leave that open. */
-async function requireClearRules(
-  { block }: ReceiverPlan,
+/** Throws BAD_REQUEST if the plan leaves open what a receiver is to get. `edited` is the receiver in the form. */
+function withChoicePlan(
+  plan: ReceiverPlan,
   { context, consensus }: MethodRequest,
-): Promise<void> {
-  const before = context.notify.config() ?? notifyConfigOf({});
-  const after = context.notify.configOf(block ?? {});
-  const stored = await runSliced(context.clock, storedDefinitions(consensus.fsm.state));
-  const openIn = (rules: NotifyConfig) => [...openByRoutes(rules), ...openReceivers(rules, stored.values())];
-  const [wasOpen, hadRest, hasRest] = [
-    openIn(before),
-    restReceivers(before.routes),
-    restReceivers(after.routes),
-  ];
-  // A receiver that is left as the only one would get the rest, and one that no longer is would lose it.
-  const isUnchanged = (name: string) =>
-    [before, after].every(({ receivers }) =>
-      receivers.some((each) => each.name === name && each.default === undefined),
-    );
-  const moved = [...hadRest, ...hasRest].filter(
-    (name) => isUnchanged(name) && hadRest.includes(name) !== hasRest.includes(name),
-  );
-  const open = [...openIn(after).filter((name) => !wasOpen.includes(name)), ...moved][0];
-  if (open !== undefined) throw invalidAt([], `after this change, ${openText(open)}`);
+  edited = '',
+): ReceiverPlan & ChoicePlan {
+  const chosen = planChoices(consensus.fsm.state, context.notify.config(), notifyConfigOf(plan.block ?? {}));
+  if (chosen.open === edited) throw invalidAt(['default'], openText(edited));
+  if (chosen.open !== undefined) throw invalidAt([], `after this change, ${openText(chosen.open)}`);
+  return { ...plan, ...chosen };
 }
 
 /** Says what the plan leaves without notifications, apart from the receivers that it removes. */
 async function lossesOf(
-  { block, given = [] }: ReceiverPlan,
+  { config: after, given = [] }: ReceiverPlan & ChoicePlan,
   { context, consensus }: MethodRequest,
 ): Promise<string[]> {
   const before = context.notify.config() ?? notifyConfigOf({});
-  const after = context.notify.configOf(block ?? {});
   const work = findLosses(consensus.fsm.state, { given, removed: [] }, context.datacenter, before, after);
   const losses = await runSliced(context.clock, work);
   const stays = (name: string) => after.receivers.some((each) => each.name === name);
@@ -227,7 +206,7 @@ async function lossesOf(
 
 /** Returns the offset of the event. */
 async function propose(
-  plan: ReceiverPlan,
+  plan: ReceiverPlan & Partial<ChoicePlan>,
   by: string,
   isOnPage: boolean,
   request: MethodRequest,
@@ -235,7 +214,8 @@ async function propose(
   const { raftNode } = request.consensus;
   const where = { datacenter: request.context.datacenter, isOnPage };
   request.authorize();
-  return (await raftNode.propose(receiverCommand(plan, authorOf(request, by), where))).event;
+  return (await raftNode.propose({ ...receiverCommand(plan, authorOf(request, by), where), ...plan.field }))
+    .event;
 }
 
 function summaryOf({ pageReceivers, appliedRevision }: Readonly<State>, name: string): ApiDefinitionSummary {

@@ -31,9 +31,10 @@ import {
   prunedName,
   unfinishedOf,
 } from './pruned-table.ts';
+import { type ChoicesState, choiceRows } from './receiver-choices.ts';
 
 type StoreChange = Change<
-  MaintenanceState & EnrollmentState & SilencesState & PrunedState & JobChange['state']
+  MaintenanceState & EnrollmentState & SilencesState & PrunedState & ChoicesState & JobChange['state']
 >;
 type Leaving = Omit<PrunedRow, 'silences' | 'untilClusterMs'>;
 
@@ -44,6 +45,8 @@ export const storeCommandBody = storeBody.extend({
   returned: commandList(prunedName.extend({ graceMs: count.exactOptional() })).exactOptional(),
   /** The pruned definitions that `rollcall remove` erases. */
   erase: commandList(prunedName).exactOptional(),
+  /** The new value of `receiverChoices`. */
+  choices: choiceRows.exactOptional(),
 });
 export type StoreCommand = z.infer<typeof storeCommandBody>;
 
@@ -53,6 +56,12 @@ export function pruneField(editor: string | null): Pick<StoreCommand, 'prune'> {
 }
 
 export function applyStore(change: StoreChange, body: StoreCommand): ApplyResult<{ event: number }> {
+  const result = storeAndPrune(change, body);
+  if (body.choices && !('error' in result)) change.state.receiverChoices = body.choices;
+  return result;
+}
+
+function storeAndPrune(change: StoreChange, body: StoreCommand): ApplyResult<{ event: number }> {
   const { state } = change;
   const { prune, returned = [], erase = [] } = body;
   if (prune === undefined && returned.length + erase.length === 0) return applyDefinitions(change, body);
