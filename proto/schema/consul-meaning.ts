@@ -10,6 +10,7 @@ export function consulKeysFor({ spec, serviceId, affectsDiscovery = true }: Chec
   allow_incomplete_body?: true;
   trust_redirects?: true;
   method?: string;
+  allow_silence?: true;
   affects_discovery?: true;
 } {
   return {
@@ -21,6 +22,7 @@ export function consulKeysFor({ spec, serviceId, affectsDiscovery = true }: Chec
       (spec.headers.length > 0 || spec.body !== '' || spec.url.includes('@')) && { trust_redirects: true }),
     // Consul has no `assert.body`, so `body` is meant to be sent.
     ...(spec.type === 'http' && spec.body !== '' && { method: spec.method }),
+    ...(spec.type === 'udp' && spec.expect === undefined && { allow_silence: true }),
     ...(serviceId === '' && affectsDiscovery && { affects_discovery: true }),
   };
 }

@@ -165,7 +165,7 @@ export function hideInSetting(key: string, value: unknown, onSecret?: OnSecret):
   const name = key.toLowerCase().replaceAll('_', '');
   if (value === null || value === '') return value;
   if (/^(?:http|proxy)$/.test(name)) return value === 'none' ? value : hideInUrl(String(value), onSecret);
-  if (/^(?:token|snmp(?:community|\w+password))$/.test(name))
+  if (/^(?:token|send|snmp(?:community|\w+password))$/.test(name))
     return mapTexts(value, (text) => hideValue(text, 'credential', key, onSecret));
   if (name === 'body') return mapTexts(value, (text) => hideInBody(text, onSecret));
   if (name === 'script') return mapTexts(value, (text) => hideValue(text, 'text', '', onSecret));

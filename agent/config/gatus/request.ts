@@ -41,11 +41,8 @@ export function requestOf(endpoint: Endpoint, skip: Skip): Request {
   if (type === 'http' && client['dns-resolver']?.startsWith('tcp://')) {
     skip(['client', 'dns-resolver'], 'tcp://: the check asks this name server over UDP');
   }
-  if (type === 'icmp' && (client.network ?? 'ip') !== 'ip') {
-    skip(['client', 'network'], 'ping chooses between IPv4 and IPv6; write an address instead of the name');
-  }
   if (endpoint.body && ['tcp', 'udp', 'tls'].includes(type)) {
-    skip(['body'], 'the check sends no text and requires no answer');
+    skip(['body'], 'the check sends no text: add send and expect to a tcp or udp check');
   }
   const given = withoutVariable(client.timeout, ['client', 'timeout'], skip, 'the timeout is 10s');
   const parsed = parseDuration(given ?? '0');
@@ -94,9 +91,14 @@ function targetOf(endpoint: Endpoint, skip: Skip): Pick<Request, 'type' | 'keys'
         keys: httpKeys(endpoint, skip),
       };
     case 'tcp':
+      return { type: 'tcp', address, keys: { tcp: address } };
     case 'udp':
-    case 'icmp':
-      return { type: scheme as Request['type'], address, keys: { [scheme!]: address } };
+      // Gatus requires no answer either.
+      return { type: 'udp', address, keys: { udp: address, allow_silence: true } };
+    case 'icmp': {
+      const ipVersion = Number(/^ip([46])$/.exec(endpoint.client?.network ?? '')?.[1]) || undefined;
+      return { type: 'icmp', address, keys: { icmp: address, ip_version: ipVersion } };
+    }
     case 'tls':
     case 'starttls': {
       const starttls = scheme === 'starttls' ? 'smtp' : undefined;
@@ -114,8 +116,11 @@ function targetOf(endpoint: Endpoint, skip: Skip): Pick<Request, 'type' | 'keys'
     case 'ssh':
       if (Object.values(endpoint.ssh ?? {}).some(Boolean))
         throw new Untranslatable('no check logs in with SSH');
-      skip(['url'], 'the check only connects, and does not wait for the greeting of SSH');
-      return { type: 'tcp', address, keys: { tcp: /:\d+$/.test(address) ? address : `${address}:22` } };
+      return {
+        type: 'tcp',
+        address,
+        keys: { tcp: /:\d+$/.test(address) ? address : `${address}:22`, expect: '^SSH-' },
+      };
     case undefined:
       throw new Untranslatable('its url does not begin with a scheme such as https://');
     default:

@@ -267,7 +267,7 @@ export function parseAppliedDefinition<Kind extends DefinitionKind>(
   // Only a valid definition is searched, because an invalid one can be nested to any depth.
   const hasSecret = kind !== 'cron_jobs' && (hasLiteralSecret(value) || hasArguments(definition!));
   const isExempt = hasSecret && !hasArguments(definition!) && !hasNamedSecret(value);
-  const refused = found.warnings.find(({ isRefused }) => isRefused);
+  const refused = found.warnings.find(({ isRefused, isAboutSilence }) => isRefused && !isAboutSilence);
   const refusal = refused && `${formatPath(refused.path)} ${refused.message}`;
   return {
     ok: true,

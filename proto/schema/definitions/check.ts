@@ -286,10 +286,14 @@ export function buildCheck(
   for (const [key, message] of unusedKeys(spec, isGiven(raw.cron))) {
     if (isGiven(raw[key as keyof CheckInput])) refuse(key, message);
   }
-  const mistake = found.errors.length === errorsBefore ? likelyMistake(spec, isGiven(raw.method)) : null;
+  const mistake = found.errors.length === errorsBefore ? likelyMistake(spec, raw) : null;
   if (mistake !== null) {
-    const { key, message, isRefused } = mistake;
-    found.warnings.push({ ...problem(place(key), message), ...(isRefused && { isRefused }) });
+    const { key, message, isRefused, isAboutSilence } = mistake;
+    found.warnings.push({
+      ...problem(place(key), message),
+      ...(isRefused && { isRefused }),
+      ...(isAboutSilence && { isAboutSilence }),
+    });
   }
   found.warnings.push(...refusedZone(raw.timezone, place('timezone')));
   const failuresBeforeCritical = Math.max(1, raw.failures_before_critical ?? 1);
@@ -403,6 +407,18 @@ function chooseType(
   return first.schema;
 }
 
+/** What to write instead of a key of another check type, by `TYPE.KEY`. */
+const adviceForType: Readonly<Record<string, string>> = {
+  'http.expect': 'write assert: with status, body, body_regex or json',
+  'http.send': 'write body and method',
+  'dns.expect': 'write dns_expect',
+  'snmp.expect': 'write snmp_expect',
+  'tls.expect': 'write a tcp check with tcp_use_tls: true',
+  'tls.send': 'write a tcp check with tcp_use_tls: true',
+  'tcp.assert': 'write expect: REGULAR_EXPRESSION',
+  'udp.assert': 'write expect: REGULAR_EXPRESSION',
+};
+
 /**
  * Returns the message that explains why `key` has no effect in a check of this type. If a definition has keys
  * of several types, only the first type applies, as in Consul.
@@ -413,7 +429,8 @@ function whyUnused(key: string, raw: CheckInput, schema: AnyCheckType): string {
   if (isGiven(raw[key as keyof CheckInput]) && checkTypeSchemas.some(names)) {
     return `has no effect: this is a check of type ${schema.type}; make two checks of them`;
   }
-  return `has no meaning for a check of type ${schema.type}`;
+  const advice = adviceForType[`${schema.type}.${key}`];
+  return `has no meaning for a check of type ${schema.type}${advice ? `: ${advice}` : ''}`;
 }
 
 /** Refuses an abbreviation with which the definition can run. A zone that does not exist is an error instead. */

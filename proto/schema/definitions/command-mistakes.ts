@@ -7,6 +7,7 @@ export interface Mistake {
   readonly message: string;
   /** Set if the check could pass for ever, and its author can say what was meant. See `DefinitionProblem`. */
   readonly isRefused?: boolean;
+  readonly isAboutSilence?: true;
 }
 
 const shell = /(?:^|\/)(?:a|ba|da|k|z)?sh$/;

@@ -1,6 +1,7 @@
 /** Requirements for an HTTP response beyond Consul's rule for the status code. */
 import * as z from 'zod';
 import { formatDuration } from '../../time/duration.ts';
+import { expressionField, looksLikeExpression } from './expressions.ts';
 import { duration, orderedLimits, type Refuse, textOrList } from './fields.ts';
 
 const range = {
@@ -56,6 +57,8 @@ const statuses = z.union([z.int(), z.string(), z.array(z.union([z.int(), z.strin
   error: 'must be a status such as 200, "2xx" or "200-204", or a list of them',
 });
 
+const expressionsMax = 16;
+
 export const assertion = z
   .strictObject({
     status: statuses
@@ -71,6 +74,12 @@ export const assertion = z
       ),
     body: textOrList.optional().describe('Texts that the body has to contain.'),
     body_not: textOrList.optional().describe('Texts that the body must not contain.'),
+    body_regex: textOrList
+      .optional()
+      .describe('Regular expressions (RE2) that have to match somewhere in the body.'),
+    body_not_regex: textOrList
+      .optional()
+      .describe('Regular expressions (RE2) that must not match anywhere in the body.'),
     body_equals: bodies
       .optional()
       .describe(
@@ -84,6 +93,12 @@ export const assertion = z
     body_pattern: textOrList
       .optional()
       .describe('Patterns that the whole body has to match; * matches any text.'),
+    url: z
+      .string()
+      .optional()
+      .describe(
+        'Pattern for the whole URL after all redirects, such as "https://shop.example/*"; * matches any text. A value that does not begin with `http://`, `https://` or `*` is a regular expression (RE2), such as "^https://".',
+      ),
     json: z
       .record(z.string(), expectation)
       .optional()
@@ -153,6 +168,10 @@ export interface HttpAssertion {
   readonly bodyIsOneOf: readonly string[];
   readonly bodyIsNoneOf: readonly string[];
   readonly bodyPatterns: readonly string[];
+  /** Regular expressions that the body has to match, and those that it must not match. Missing if there are none. */
+  readonly bodyExpressions?: { readonly wanted: readonly string[]; readonly unwanted: readonly string[] };
+  /** What the URL after all redirects has to match. Default: any URL will do. */
+  readonly url?: { readonly pattern: string; readonly isExpression: boolean };
   readonly json: readonly JsonExpectation[];
   readonly warningMs: number | null;
   readonly criticalMs: number | null;
@@ -167,6 +186,8 @@ export function assertionOf(raw: z.output<typeof assertion>, refuse: Refuse): Ht
     raw.status === undefined ? null : [raw.status].flat().map((text) => statusRange(text, refuse));
   const latency = limitsOf('latency', 'higher', raw.latency, formatDuration, refuse);
   const certificateDays = limitsOf('certificate_days', 'lower', raw.certificate_days, String, refuse);
+  const wanted = expressionsOf('body_regex', raw.body_regex, refuse);
+  const unwanted = expressionsOf('body_not_regex', raw.body_not_regex, refuse);
   return {
     statuses: ranges,
     headers: Object.entries(raw.header ?? {}).map(([name, pattern]) => ({
@@ -178,7 +199,9 @@ export function assertionOf(raw: z.output<typeof assertion>, refuse: Refuse): Ht
     bodyIsOneOf: [raw.body_equals ?? []].flat().map((text) => text.trim()),
     bodyIsNoneOf: [raw.body_not_equals ?? []].flat().map((text) => text.trim()),
     bodyPatterns: [raw.body_pattern ?? []].flat().map((text) => text.trim()),
-    json: Object.entries(raw.json ?? {}).map(([text, wanted]) => jsonExpectation(text, wanted, refuse)),
+    ...(wanted.length + unwanted.length > 0 && { bodyExpressions: { wanted, unwanted } }),
+    ...(raw.url !== undefined && { url: urlPatternOf(raw.url, refuse) }),
+    json: Object.entries(raw.json ?? {}).map(([text, value]) => jsonExpectation(text, value, refuse)),
     warningMs: latency.warning,
     criticalMs: latency.critical,
     // Any threshold makes a URL without TLS critical, so 0 counts as none.
@@ -186,6 +209,29 @@ export function assertionOf(raw: z.output<typeof assertion>, refuse: Refuse): Ht
     certificateCriticalDays: certificateDays.critical,
     ...(certificateDays.warning === 0 && { ignoresExpiry: true }),
   };
+}
+
+function expressionsOf(key: string, given: string | string[] | undefined, refuse: Refuse): string[] {
+  const all = [given ?? []].flat();
+  if (all.length > expressionsMax) refuse(['assert', key], `must have at most ${expressionsMax} expressions`);
+  return all.slice(0, expressionsMax).map((each) => expressionField(['assert', key], each, refuse));
+}
+
+/**
+ * As a regular expression, `https://shop.example/*` would also match the URL of a login page that has this URL
+ * in its query. So what is written like a URL has to match the whole URL.
+ */
+function urlPatternOf(pattern: string, refuse: Refuse): NonNullable<HttpAssertion['url']> {
+  const key = ['assert', 'url'];
+  if (!/^(?:http[s*]?:\/\/|\*)/.test(pattern))
+    return { pattern: expressionField(key, pattern, refuse), isExpression: true };
+  // In `https://shop.*/`, the star may well stand for the rest of the name.
+  if (looksLikeExpression(pattern.replace(/(?<=\w)\.\*/g, '')))
+    refuse(
+      key,
+      'looks like a regular expression, which has to begin with ^ here. Otherwise, * matches any text',
+    );
+  return { pattern, isExpression: false };
 }
 
 function limitsOf(

@@ -16,7 +16,15 @@ import { definedTypeNames, factsOf } from '../check-type-table.ts';
  *     'check.exclude=number': 9       a new type of a value
  *     'targets.from.zone': 9          a new key inside another one
  */
-export const keyLevels: Record<string, number> = { 'check.trust_redirects': 9 };
+export const keyLevels: Record<string, number> = {
+  'check.trust_redirects': 9,
+  'check.send': 9,
+  'check.expect': 9,
+  'check.ip_version': 9,
+  'check.assert.body_regex': 9,
+  'check.assert.body_not_regex': 9,
+  'check.assert.url': 9,
+};
 
 // The key that selects a new check type has the name of the type.
 for (const type of definedTypeNames) {

@@ -1,7 +1,8 @@
 /** Finds settings of a check that are valid, but that hardly do what their author wants. */
 import { hasUnencodedPassword } from '../../secrets/unencoded-password.ts';
-import type { CheckSpec } from './check-types.ts';
+import type { CheckSpec, SpecOf } from './check-types.ts';
 import { commandMistake, hasUnreadPipe, type Mistake } from './command-mistakes.ts';
+import { looksLikeExpression } from './expressions.ts';
 
 const unencodedPassword =
   'has an @ after the host. In a password, write @ as %40, / as %2F, ? as %3F and # as %23. In a path, write @ as %40';
@@ -12,15 +13,26 @@ const unencodedPassword =
 const freePercentMax = 30;
 const shellOperator = /^(\||\|\||&&|2?>>?|2>&1)$/;
 
-/** Returns null if nothing looks wrong. `hasMethod` tells whether the definition has the key `method`. */
-export function likelyMistake(spec: CheckSpec, hasMethod: boolean): Mistake | null {
+/** The keys of a definition that its spec does not show. */
+interface Written {
+  readonly method?: string | undefined;
+  readonly allow_silence?: boolean | undefined;
+}
+
+/** Returns null if nothing looks wrong. */
+export function likelyMistake(spec: CheckSpec, written: Written): Mistake | null {
+  if (spec.type === 'tcp' || spec.type === 'udp') return dialogueMistake(spec, written);
   if (spec.type === 'http' && spec.body !== '' && spec.method.toUpperCase() === 'GET') {
     const message = 'is sent with the GET request: to search the response, use assert.body';
-    if (hasMethod) return { key: 'body', message };
+    if (written.method) return { key: 'body', message };
     return { key: 'body', message: `${message}. To send it, set method`, isRefused: true };
   }
   if (spec.type === 'http' && hasUnencodedPassword(spec.url))
     return { key: 'http', message: unencodedPassword };
+  if (spec.type === 'http' && spec.assertion?.bodyLacks.some(looksLikeExpression)) {
+    const message = 'looks like a regular expression, but is searched for as plain text: use body_not_regex';
+    return { key: ['assert', 'body_not'], message };
+  }
   if (spec.type === 'disk' || spec.type === 'memory') {
     const key = spec.criticalPercent <= freePercentMax ? 'critical' : 'warning';
     const percent = spec[`${key}Percent`];
@@ -42,6 +54,27 @@ export function likelyMistake(spec: CheckSpec, hasMethod: boolean): Mistake | nu
   const relative = /^[^/$]+\//.test(program) ? program : /^\.\.?\//.test(script) ? script : undefined;
   if (spec.type !== 'script' || spec.cwd !== '/' || relative === undefined) return null;
   return { key: 'args', message: `${relative} is relative to /: use the absolute path, or set cwd` };
+}
+
+function dialogueMistake(
+  { type, send = '', expect }: SpecOf<'tcp' | 'udp'>,
+  written: Written,
+): Mistake | null {
+  if (type === 'udp' && expect === undefined && !written.allow_silence) {
+    const message =
+      'passes without an answer, and so also while the host is down: add send and expect, or allow_silence: true if no answer is fine';
+    return { key: 'udp', message, isRefused: true, isAboutSilence: true };
+  }
+  if (/\\[rn]/.test(send) && !/[\r\n]/.test(send))
+    return {
+      key: 'send',
+      message: 'has \\r or \\n, which YAML turns into a line break only in double quotes',
+    };
+  if (expect !== undefined && written.allow_silence)
+    return { key: 'allow_silence', message: 'has no effect with expect: the check fails without an answer' };
+  if (type === 'tcp' && send !== '' && expect === undefined)
+    return { key: 'send', message: 'is sent, but the check passes whatever the answer is: add expect' };
+  return null;
 }
 
 /** How to write `args`, for someone who has written a whole command line. */

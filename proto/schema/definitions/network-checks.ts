@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { isHost } from '../../parse/address.ts';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
+import { expressionField } from './expressions.ts';
 import {
   checkTarget,
   checkTlsKeys,
@@ -9,10 +10,12 @@ import {
   endpointField,
   expiryLimits,
   limit,
+  type Refuse,
   thresholdKeys,
   tlsSettings,
 } from './fields.ts';
 import { assertion, assertionOf } from './http-assertion.ts';
+import { ipVersionKey, ipVersionOf } from './ip-version.ts';
 
 const asked = { timetable: 'required', timeoutMs: networkTimeoutMs } as const;
 const publicTlsKeys = ['tls_server_name', 'tls_skip_verify', 'tls_allow_legacy'] as const;
@@ -33,6 +36,7 @@ export const http = checkTypeSchema({
       'allow_incomplete_body',
       'dns_server',
       'assert',
+      'ip_version',
       ...publicTlsKeys,
     ],
     secret: ['http', 'header', 'body'],
@@ -70,6 +74,7 @@ export const http = checkTypeSchema({
         'Proxy for this check, http[s]://[USER:PASSWORD@]HOST:PORT, or "none"; default: HTTP_PROXY, HTTPS_PROXY and NO_PROXY of the agent.',
       ),
     dns_server: dnsServerKey,
+    ip_version: ipVersionKey,
     ...checkTlsKeys,
     assert: assertion.optional(),
   },
@@ -89,7 +94,10 @@ export const http = checkTypeSchema({
         refuse('header', `"${name}" is not a valid header name`);
       if (/[^\t\x20-\x7e\x80-\uffff]/.test(value)) refuse('header', `the value of ${name} cannot be sent`);
     }
-    const { proxy = '' } = raw;
+    // A proxy would choose the address itself, so a check with `ip_version` does not use that of the agent.
+    const proxy = raw.proxy || (raw.ip_version === undefined ? '' : 'none');
+    if (raw.ip_version !== undefined && proxy !== 'none')
+      refuse('ip_version', 'cannot be combined with a proxy, which chooses the address itself');
     if (proxy !== '' && proxy !== 'none' && !(/^https?:\/\//i.test(proxy) && URL.canParse(proxy))) {
       refuse('proxy', 'must be "none" or a URL that begins with http:// or https://; SOCKS is not supported');
     }
@@ -104,6 +112,7 @@ export const http = checkTypeSchema({
       ...(raw.allow_incomplete_body !== undefined && { allowsIncompleteBody: raw.allow_incomplete_body }),
       ...(proxy !== '' && { proxy: proxy === 'none' ? null : proxy }),
       ...(raw.dns_server && { nameServer: endpointField('dns_server', raw.dns_server, refuse, 53) }),
+      ...ipVersionOf(raw, URL.parse(url)?.hostname ?? '', refuse),
       tls: tlsSettings(raw, refuse),
       assertion: raw.assert === undefined ? null : assertionOf(raw.assert, refuse),
     };
@@ -119,19 +128,50 @@ function whyNoHttpUrl(url: string): string {
     : 'is no valid URL: it needs a valid host, with an IPv6 address in brackets, and a port of at most 65535';
 }
 
+const dialogueKeys = {
+  send: z
+    .string()
+    .optional()
+    .describe(
+      'Text to send at once, in UTF-8. No line break is added, so write "PING\\r\\n" in double quotes. rollcall treats the text as a secret.',
+    ),
+  expect: z
+    .string()
+    .optional()
+    .describe(
+      'Regular expression (RE2) that the answer has to match within the timeout, such as "^220". `^` and `$` match at each line.',
+    ),
+};
+
+/** What a `tcp` or `udp` check sends, and the regular expression for the answer. */
+function dialogueOf(
+  { send, expect }: z.output<z.ZodObject<typeof dialogueKeys>>,
+  refuse: Refuse,
+): { readonly send?: string; readonly expect?: string } {
+  return {
+    ...(send && { send }),
+    ...(expect !== undefined && { expect: expressionField('expect', expect, refuse) }),
+  };
+}
+
 export const tcp = checkTypeSchema({
   type: 'tcp',
   chosenBy: ['tcp'],
-  editorKeys: { public: ['tcp', 'tcp_use_tls', ...publicTlsKeys] },
+  editorKeys: { public: ['tcp', 'tcp_use_tls', 'expect', 'ip_version', ...publicTlsKeys] },
   ...asked,
   keys: {
     tcp: z.string().optional().describe('HOST:PORT that has to accept a connection.'),
     tcp_use_tls: z.boolean().optional().describe('Also complete a TLS handshake.'),
+    ...dialogueKeys,
+    ip_version: ipVersionKey,
     ...checkTlsKeys,
   },
   spec(raw, refuse) {
+    const target = endpointField('tcp', raw.tcp ?? '', refuse);
     return {
-      target: endpointField('tcp', raw.tcp ?? '', refuse),
+      target,
+      ...dialogueOf(raw, refuse),
+      ...ipVersionOf(raw, target.host, refuse),
       tls: (raw.tcp_use_tls ?? false) ? tlsSettings(raw, refuse) : null,
     };
   },
@@ -140,35 +180,47 @@ export const tcp = checkTypeSchema({
 export const udp = checkTypeSchema({
   type: 'udp',
   chosenBy: ['udp'],
-  editorKeys: { public: ['udp'] },
+  editorKeys: { public: ['udp', 'expect', 'ip_version'] },
   ...asked,
   keys: {
     udp: z
       .string()
       .optional()
       .describe(
-        'HOST:PORT to which the check sends a datagram. The check is critical if the host refuses the datagram, and passing if the host answers or stays silent.',
+        'HOST:PORT to which the check sends a datagram. The check needs `expect`, or else `allow_silence: true`.',
       ),
+    ...dialogueKeys,
+    allow_silence: z
+      .boolean()
+      .optional()
+      .describe(
+        'Accept a check without `expect`. It is critical only if the host refuses the datagram, so it also passes while the host is down.',
+      ),
+    ip_version: ipVersionKey,
   },
   spec(raw, refuse) {
-    return { target: endpointField('udp', raw.udp ?? '', refuse) };
+    const target = endpointField('udp', raw.udp ?? '', refuse);
+    return { target, ...dialogueOf(raw, refuse), ...ipVersionOf(raw, target.host, refuse) };
   },
 });
 
 export const grpc = checkTypeSchema({
   type: 'grpc',
   chosenBy: ['grpc'],
-  editorKeys: { public: ['grpc', 'grpc_use_tls', ...publicTlsKeys] },
+  editorKeys: { public: ['grpc', 'grpc_use_tls', 'ip_version', ...publicTlsKeys] },
   ...asked,
   keys: {
     grpc: z.string().optional().describe('HOST:PORT[/SERVICE] that answers the gRPC health protocol.'),
     grpc_use_tls: z.boolean().optional().describe('Connect with TLS.'),
+    ip_version: ipVersionKey,
     ...checkTlsKeys,
   },
   spec(raw, refuse) {
     const [address = '', ...service] = (raw.grpc ?? '').split('/');
+    const target = endpointField('grpc', address, refuse);
     return {
-      target: endpointField('grpc', address, refuse),
+      target,
+      ...ipVersionOf(raw, target.host, refuse),
       service: service.join('/'),
       tls: (raw.grpc_use_tls ?? false) ? tlsSettings(raw, refuse) : null,
     };
@@ -178,16 +230,19 @@ export const grpc = checkTypeSchema({
 export const h2ping = checkTypeSchema({
   type: 'h2ping',
   chosenBy: ['h2ping'],
-  editorKeys: { public: ['h2ping', 'h2ping_use_tls', ...publicTlsKeys] },
+  editorKeys: { public: ['h2ping', 'h2ping_use_tls', 'ip_version', ...publicTlsKeys] },
   ...asked,
   keys: {
     h2ping: z.string().optional().describe('HOST:PORT that answers a PING of HTTP/2.'),
     h2ping_use_tls: z.boolean().optional().describe('Connect with TLS; default: true.'),
+    ip_version: ipVersionKey,
     ...checkTlsKeys,
   },
   spec(raw, refuse) {
+    const target = endpointField('h2ping', raw.h2ping ?? '', refuse);
     return {
-      target: endpointField('h2ping', raw.h2ping ?? '', refuse),
+      target,
+      ...ipVersionOf(raw, target.host, refuse),
       tls: (raw.h2ping_use_tls ?? true) ? tlsSettings(raw, refuse) : null,
     };
   },
@@ -196,7 +251,7 @@ export const h2ping = checkTypeSchema({
 export const dns = checkTypeSchema({
   type: 'dns',
   chosenBy: ['dns'],
-  editorKeys: { public: ['dns', 'dns_type', 'dns_server', 'dns_expect'] },
+  editorKeys: { public: ['dns', 'dns_type', 'dns_server', 'dns_expect', 'ip_version'] },
   ...asked,
   keys: {
     dns: z.string().optional().describe('Name that has to resolve.'),
@@ -211,13 +266,22 @@ export const dns = checkTypeSchema({
       .describe(
         'Records that the answer must all contain. Different spellings of the same address or name count as equal, but TXT records must match exactly.',
       ),
+    ip_version: ipVersionKey.describe(
+      'Ask the name server only over IPv4 (4) or only over IPv6 (6). To ask for IPv6 addresses, set `dns_type: AAAA` instead.',
+    ),
   },
   spec(raw, refuse) {
     const name = raw.dns ?? '';
     if (!isHost(name)) refuse('dns', `"${name}" is not a valid host name`);
     const server =
       (raw.dns_server ?? '') === '' ? null : endpointField('dns_server', raw.dns_server!, refuse, 53);
-    return { name, recordType: raw.dns_type ?? 'A', server, expect: raw.dns_expect ?? [] };
+    return {
+      name,
+      recordType: raw.dns_type ?? 'A',
+      server,
+      expect: raw.dns_expect ?? [],
+      ...ipVersionOf(raw, server?.host ?? '', refuse),
+    };
   },
 });
 
@@ -236,7 +300,7 @@ const starttlsPorts: Readonly<Record<StarttlsProtocol, number>> = {
 export const tls = checkTypeSchema({
   type: 'tls',
   chosenBy: ['tls'],
-  editorKeys: { public: ['tls', 'starttls', ...publicTlsKeys] },
+  editorKeys: { public: ['tls', 'starttls', 'ip_version', ...publicTlsKeys] },
   ...asked,
   keys: {
     tls: z
@@ -260,11 +324,19 @@ export const tls = checkTypeSchema({
       .describe(
         'How long before the certificate expires the check becomes critical, in the same forms as `warning`. Default: 7 days, a tenth of the lifetime or half of `warning`, whichever is shortest.',
       ),
+    ip_version: ipVersionKey,
     ...checkTlsKeys,
   },
   spec(raw, refuse) {
+    const target = endpointField(
+      'tls',
+      raw.tls ?? '',
+      refuse,
+      raw.starttls ? starttlsPorts[raw.starttls] : 443,
+    );
     return {
-      target: endpointField('tls', raw.tls ?? '', refuse, raw.starttls ? starttlsPorts[raw.starttls] : 443),
+      target,
+      ...ipVersionOf(raw, target.host, refuse),
       ...(raw.starttls && { starttls: raw.starttls }),
       tls: tlsSettings(raw, refuse),
       limits: expiryLimits(raw, refuse),
@@ -275,7 +347,7 @@ export const tls = checkTypeSchema({
 export const icmp = checkTypeSchema({
   type: 'icmp',
   chosenBy: ['icmp'],
-  editorKeys: { public: ['icmp'] },
+  editorKeys: { public: ['icmp', 'ip_version'] },
   ...asked,
   keys: {
     icmp: z
@@ -284,12 +356,15 @@ export const icmp = checkTypeSchema({
       .describe(
         'Host that has to answer a ping. Of a name, only the first address is tried, which may be its IPv6 address.',
       ),
+    ip_version: ipVersionKey.describe(
+      'Ping the first IPv4 address (4) or the first IPv6 address (6) of the name.',
+    ),
     ...thresholdKeys('Round-trip time (a duration such as "200ms")'),
   },
   spec(raw, refuse) {
     const host = raw.icmp ?? '';
     if (!isHost(host)) refuse('icmp', `"${host}" is neither an IP address nor a host name`);
     const { warning, critical } = durationLimits(raw, { warning: null, critical: null }, refuse);
-    return { host, warningMs: warning, criticalMs: critical };
+    return { host, warningMs: warning, criticalMs: critical, ...ipVersionOf(raw, host, refuse) };
   },
 });

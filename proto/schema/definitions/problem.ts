@@ -22,6 +22,8 @@ export interface DefinitionProblem {
    * reason to refuse what was valid before, so that an upgrade stops no monitoring.
    */
   readonly isRefused?: boolean;
+  /** Set on the refusal that `allow_silence` lifts. It is no problem of a stored check, which never has that key. */
+  readonly isAboutSilence?: true;
 }
 
 export type ParsedDefinition<Definition> =

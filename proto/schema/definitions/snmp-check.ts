@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { checkTypeSchema, networkTimeoutMs } from './check-type.ts';
 import { endpointField, orderedLimits, type Refuse, thresholdKeys } from './fields.ts';
+import { ipVersionKey, ipVersionOf } from './ip-version.ts';
 
 /** The OID that is read by default: `sysUpTime.0`, which every device has. */
 const defaultOid = '1.3.6.1.2.1.1.3.0';
@@ -93,6 +94,7 @@ const keys = {
     .describe(
       'Fail when the value falls to `warning` or `critical`, instead of when it rises to them. Use it for values such as the charge of a battery.',
     ),
+  ip_version: ipVersionKey,
   ...thresholdKeys('Value'),
 };
 
@@ -138,6 +140,7 @@ export const snmp = checkTypeSchema({
       'snmp_rate',
       'snmp_decimal_comma',
       'snmp_lower_is_worse',
+      'ip_version',
     ],
     secret: ['snmp_community', 'snmp_auth_password', 'snmp_priv_password'],
   },
@@ -159,8 +162,10 @@ export const snmp = checkTypeSchema({
     });
     const worse = raw.snmp_lower_is_worse ? 'lower' : 'higher';
     const limits = { warning: limitOf('warning', raw, refuse), critical: limitOf('critical', raw, refuse) };
+    const target = endpointField('snmp', raw.snmp ?? '', refuse, 161);
     return {
-      target: endpointField('snmp', raw.snmp ?? '', refuse, 161),
+      target,
+      ...ipVersionOf(raw, target.host, refuse),
       credentials: credentialsOf(raw, refuse),
       oid: oidOf('snmp_oid', raw.snmp_oid ?? defaultOid, refuse),
       row:

@@ -15,7 +15,7 @@ type KeyClass = 'neutral' | 'public' | 'secret';
 
 const neutralKeys = `id name notes labels depends_on interval timeout retry_interval recovery_interval
   recovery_interval_max cron timezone success_before_passing failures_before_warning
-  failures_before_critical stale_after start_period warning critical`.split(/\s+/);
+  failures_before_critical stale_after start_period warning critical allow_silence`.split(/\s+/);
 
 /** Gives all spellings of a key the same form, such as `TLSSkipVerify` and `tls_skip_verify`. */
 export function folded(key: string): string {

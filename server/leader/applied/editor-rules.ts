@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { editorAddressText, referencesIn } from '../../../proto/schema/applied-rights.ts';
+import { needsAllowSilence, withoutAllowSilence } from '../../../proto/schema/definitions/allow-silence.ts';
 import {
   type AppliedDefinitions,
   type DefinitionKind,
@@ -78,7 +79,8 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   if (!parsed.ok) return parsed;
   const zoning = timezone === undefined ? null : { state, owner: `${kind} ${name}`, clusterZone: timezone };
   const zoned: Zoned<unknown> = zoning ? definitionWithZones(written, stored, zoning) : { value: written };
-  const { value, keptZone } = zoned;
+  const { keptZone } = zoned;
+  const value = withoutAllowSilence(zoned.value);
   const clusterZone = zoned.follows ? timezone : undefined;
   // Only what is written can be refused, so the warnings are those of `parsed`.
   const isSame = !zoned.follows && isDeepStrictEqual(value, written);
@@ -107,7 +109,10 @@ export function parseSubmitted<Kind extends DefinitionKind>(
     if (reason) refused.push(problem([], reason));
     if (refused.length > 0) return { ok: false, errors: refused };
   }
-  const refusals = parsed.warnings.filter(({ isRefused }) => isRefused);
+  const warnings = parsed.warnings.filter(
+    ({ isAboutSilence }) => !isAboutSilence || needsAllowSilence(state.level),
+  );
+  const refusals = warnings.filter(({ isRefused }) => isRefused);
   if (refusals.length > 0) return { ok: false, errors: refusals };
   // The restriction follows whoever chose the requests, so it stays when an operator applies an export.
   const isRestricted =
@@ -119,7 +124,8 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   const marked =
     kind === 'targets' && isRestricted ? (restricted(definition as Target) as typeof definition) : definition;
   return {
-    ...parsed,
+    ok: true,
+    warnings,
     definition: {
       definition: before && isUnchanged ? withExemptionOf(before, marked) : marked,
       source: JSON.stringify(value),

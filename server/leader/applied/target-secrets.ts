@@ -234,7 +234,7 @@ function fillUrl(key: string, given: string, stored: string): string | undefined
 function isSameCheck(stored: unknown, given: unknown): boolean {
   const identityOf = (check: unknown) => [
     idOf(check),
-    ...['http', 'proxy', 'snmp'].map((key) =>
+    ...['http', 'proxy', 'snmp', 'tcp', 'udp'].map((key) =>
       String(entryOf(check, key)[1]).replace(/(?<=\/\/[^/?#]*)[/?#].*/s, ''),
     ),
     Object(entryOf(check, 'args')[1])[0],

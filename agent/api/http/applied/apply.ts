@@ -13,6 +13,11 @@ import {
 import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { definitionKinds } from '../../../../proto/schema/constants.ts';
+import {
+  needsAllowSilence,
+  withAllowSilence,
+  withoutAllowSilence,
+} from '../../../../proto/schema/definitions/allow-silence.ts';
 import { levelOfKeys } from '../../../../proto/schema/definitions/key-levels.ts';
 import type { AppliedChange, HostList } from '../../../../proto/schema/rpc/applied.ts';
 import { stillPublishedText } from '../../../../proto/status-page/published-nodes.ts';
@@ -123,10 +128,18 @@ async function readDefinitions(request: ApiRequest): Promise<unknown> {
   return decodeJsonBody(await readBody(request.stream as IncomingMessage, bodyBytesMax), bodyValuesMax);
 }
 
-function sourcesOf(body: ApiDefinitions) {
-  return definitionKinds.flatMap((kind) =>
+async function sourcesOf(body: ApiDefinitions, { rpc }: Pick<RouteContext, 'rpc'>) {
+  const sources = definitionKinds.flatMap((kind) =>
     (body[kind] ?? []).map((definition) => ({ kind, source: JSON.stringify(definition) })),
   );
+  if (!sources.some(({ source }) => /"allow_?silence":/i.test(source))) return sources;
+  // Servers that do not demand the key may not know it either.
+  const { level = 0, leaderName } = await rpc.call('status', {});
+  if (leaderName === '' || needsAllowSilence(level)) return sources;
+  return sources.map(({ kind, source }) => ({
+    kind,
+    source: JSON.stringify(withoutAllowSilence(JSON.parse(source))),
+  }));
 }
 
 async function test(
@@ -136,7 +149,9 @@ async function test(
   requireEditing(request.access);
   const body = await readDefinitions(request);
   if (definitionKinds.some((kind) => kind in Object(body)))
-    return json(await testChanges(sourcesOf((await schemas()).parseDefinitions(body)), request, context));
+    return json(
+      await testChanges(await sourcesOf((await schemas()).parseDefinitions(body), context), request, context),
+    );
   const { rpc, config } = context;
   const source = JSON.stringify(body);
   const params = { source, through: config().nodeName };
@@ -170,7 +185,7 @@ async function apply(
       if (!request.flag('dry-run')) requireEditing(access);
       throw error;
     });
-  const definitions = sourcesOf(body);
+  const definitions = await sourcesOf(body, { rpc });
   const [prune, dryRun] = [request.flag('prune'), request.flag('dry-run')];
   const hasNoList = definitionKinds.every((kind) => body[kind] === undefined);
   if (prune && hasNoList && body.notify === undefined && body.status_page === undefined) {
@@ -311,7 +326,9 @@ async function list(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResp
     withSecrets: request.flag('with-secrets'),
   });
   const ofKind = (wanted: string) =>
-    definitions.filter(({ kind }) => kind === wanted).map(({ source }) => JSON.parse(source));
+    definitions
+      .filter(({ kind }) => kind === wanted)
+      .map(({ source }) => withAllowSilence(JSON.parse(source)));
   return json(
     {
       ...Object.fromEntries(definitionKinds.map((kind) => [kind, ofKind(kind)])),

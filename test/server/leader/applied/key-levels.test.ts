@@ -29,7 +29,7 @@ afterAll(() => {
   for (const key of added) delete keyLevels[key];
 });
 
-const udp = { id: 'syslog', udp: 'localhost:514', interval: '10s' };
+const udp = { id: 'syslog', udp: 'localhost:514', allow_silence: true, interval: '10s' };
 const http = { id: 'web', http: 'http://localhost/', interval: '10s' };
 
 /** A cluster at this level with the hosts `old`, whose agent supports only `oldLevel`, and `new`. */
