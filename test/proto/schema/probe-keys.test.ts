@@ -48,12 +48,30 @@ test.each<[object, RegExp | null]>([
 });
 
 test.each([
-  ...['a|b', 'error.*database', 'orders=\\d+', '^Error', 'failed$', '(?i)error', '5[0-9]{2}', '[Ee]rror', 'a\\.b'].map(
-    (text) => [text, true] as const,
-  ),
-  ...['Home | Shop', '(failed)', '[error]', 'C:\\data', '5$', 'Error?', 'C++', '***', 'Wait...', '{"ok":false}', 'a || b'].map(
-    (text) => [text, false] as const,
-  ),
+  ...[
+    'a|b',
+    'error.*database',
+    'orders=\\d+',
+    '^Error',
+    'failed$',
+    '(?i)error',
+    '5[0-9]{2}',
+    '[Ee]rror',
+    'a\\.b',
+  ].map((text) => [text, true] as const),
+  ...[
+    'Home | Shop',
+    '(failed)',
+    '[error]',
+    'C:\\data',
+    '5$',
+    'Error?',
+    'C++',
+    '***',
+    'Wait...',
+    '{"ok":false}',
+    'a || b',
+  ].map((text) => [text, false] as const),
 ])('%s looks like a regular expression: %s', (text, is) => {
   expect(looksLikeExpression(text)).toBe(is);
 });
@@ -64,7 +82,10 @@ test.each<[object, number]>([
   [{ ...tcp, send: 'x' }, 9],
   [{ ...tcp, Expect: 'x' }, 9],
   [{ ...tcp, IPVersion: 4 }, 9],
-  ...['body_regex', 'body_not_regex', 'url'].map((key): [object, number] => [{ ...http, assert: { [key]: 'x' } }, 9]),
+  ...['body_regex', 'body_not_regex', 'url'].map((key): [object, number] => [
+    { ...http, assert: { [key]: 'x' } },
+    9,
+  ]),
 ])('%j needs level %i of servers and agents', (keys, level) => {
   expect(levelOfDefinition('targets', { name: 't', checks: [named(keys)] })).toBe(level);
   const parsed = parseAppliedDefinition('fleet_checks', named(keys));

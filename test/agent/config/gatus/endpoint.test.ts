@@ -81,7 +81,10 @@ test.each<[object, object]>([
   [{ client: { 'dns-resolver': 'udp://192.0.2.1:53' } }, { dns_server: '192.0.2.1:53' }],
   [{ url: 'ssh://host' }, { tcp: 'host:22', expect: '^SSH-' }],
   [{ url: 'udp://log:514' }, { udp: 'log:514', allow_silence: true }],
-  [{ url: 'icmp://host', client: { network: 'ip6' } }, { icmp: 'host', ip_version: 6 }],
+  [
+    { url: 'icmp://host', client: { network: 'ip6' } },
+    { icmp: 'host', ip_version: 6 },
+  ],
   [{ url: 'tcp://$DB:5432' }, { tcp: `\${env:DB}:5432` }],
   [{ url: 'http://192.0.2.7', conditions: ['[IP] == 192.0.2.7'] }, { id: 'http' }],
   [{ ui: { 'hide-url': false, badge: {} } }, { http: url }],

@@ -14,9 +14,15 @@ const allowed = targetWith({ udp: '192.0.2.1:514', allow_silence: true });
 function clusterAt(level: number) {
   const harness = new FsmHarness(level);
   const plan = (target: unknown, editor: string | null = null) =>
-    finish(planApply(harness.fsm.state, [{ kind: 'targets', source: JSON.stringify(target) }], false, editor));
+    finish(
+      planApply(harness.fsm.state, [{ kind: 'targets', source: JSON.stringify(target) }], false, editor),
+    );
   const apply = (target: unknown) => {
-    harness.commit({ kind: 'definitions', ...commandOf(plan(target), { by: '', token: '' }, 'dc1') });
+    harness.commit({
+      kind: 'definitions.store',
+      author: { by: '', marks: [] },
+      ...commandOf(plan(target), { by: '', token: '' }, 'dc1'),
+    });
     return harness.fsm.state.applied.targets.get('log')!;
   };
   return { plan, apply };

@@ -31,7 +31,7 @@ test.each([
   { http: 'http://127.1/' },
   { http: 'https://[::ffff:127.0.0.1]/' },
   { tcp: ':22' },
-  { udp: '0.0.0.0:53' },
+  { udp: '0.0.0.0:53', allow_silence: true },
   { grpc: '[::]:50051/shop' },
   { h2ping: 'shop.localhost:443' },
   { tls: 'localhost.' },
