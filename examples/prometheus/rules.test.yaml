@@ -2,23 +2,23 @@
 rule_files: [rules.yaml]
 evaluation_interval: 15s
 tests:
-  - name: a failed node is an alert at once, and ends when it is back
+  - name: a failed node is an alert at once, and ends two minutes after it is back
     interval: 15s
     input_series:
       - {
           series: 'rollcall_problem{kind="node", status="failed", node="web-1", instance="s1"}',
           values: "_ 1 1 stale",
         }
-      - { series: 'rollcall_raft_is_leader{instance="s1"}', values: "1x4" }
+      - { series: 'rollcall_raft_is_leader{instance="s1"}', values: "1x20" }
     alert_rule_test:
       - eval_time: 15s
         alertname: RollcallNodeFailed
         exp_alerts:
-          - exp_labels: { severity: critical, kind: node, status: failed, node: web-1, instance: s1 }
+          - exp_labels: { severity: critical, kind: node, status: failed, node: web-1 }
             exp_annotations:
               summary: Node web-1 has failed
               description: "`rollcall why web-1` shows the evidence."
-      - { eval_time: 45s, alertname: RollcallNodeFailed, exp_alerts: [] }
+      - { eval_time: 3m, alertname: RollcallNodeFailed, exp_alerts: [] }
       - { eval_time: 45s, alertname: RollcallNoLeader, exp_alerts: [] }
   - name: a failed site is one alert, and a host that stays down after the site's recovery is another
     interval: 15s
@@ -26,9 +26,9 @@ tests:
       - { series: 'rollcall_problem{kind="node", status="failed", node="lisbon"}', values: "1 1 stale" }
       - {
           series: 'rollcall_problem{kind="node", status="failed", node="till-1", site="lisbon"}',
-          values: "1x3",
+          values: "1x20",
         }
-      - { series: 'rollcall_site_up{site="lisbon"}', values: "0 0 1 1" }
+      - { series: 'rollcall_site_up{site="lisbon"}', values: "0 0 1x18" }
     alert_rule_test:
       - eval_time: 15s
         alertname: RollcallNodeFailed
@@ -37,7 +37,7 @@ tests:
             exp_annotations:
               summary: Node lisbon has failed
               description: "`rollcall why lisbon` shows the evidence."
-      - eval_time: 45s
+      - eval_time: 3m
         alertname: RollcallNodeFailed
         exp_alerts:
           - exp_labels: { severity: critical, kind: node, status: failed, node: till-1, site: lisbon }
@@ -91,22 +91,22 @@ tests:
   - name: one of three servers is gone; a single server is not a problem
     interval: 1m
     input_series:
-      - { series: 'rollcall_servers_failure_tolerance{instance="s1"}', values: "0x10" }
-      - { series: 'rollcall_server_healthy{instance="s1", server="s1"}', values: "1x10" }
-      - { series: 'rollcall_server_healthy{instance="s1", server="s2"}', values: "0x10" }
-      - { series: 'rollcall_servers_failure_tolerance{instance="dev"}', values: "0x10" }
-      - { series: 'rollcall_server_healthy{instance="dev", server="dev"}', values: "1x10" }
+      - { series: 'rollcall_servers_failure_tolerance{job="live", instance="s1"}', values: "0x10" }
+      - { series: 'rollcall_server_healthy{job="live", instance="s1", server="s1"}', values: "1x10" }
+      - { series: 'rollcall_server_healthy{job="live", instance="s1", server="s2"}', values: "0x10" }
+      - { series: 'rollcall_servers_failure_tolerance{job="dev", instance="dev"}', values: "0x10" }
+      - { series: 'rollcall_server_healthy{job="dev", instance="dev", server="dev"}', values: "1x10" }
     alert_rule_test:
       - eval_time: 6m
         alertname: RollcallNoRedundancy
         exp_alerts:
-          - exp_labels: { severity: warning, instance: s1 }
+          - exp_labels: { severity: warning, job: live }
             exp_annotations:
               summary: "No server may fail now: the next failure stops all writes"
       - eval_time: 6m
         alertname: RollcallServerUnhealthy
         exp_alerts:
-          - exp_labels: { severity: warning, instance: s1, server: s2 }
+          - exp_labels: { severity: warning, job: live, server: s2 }
             exp_annotations: { summary: Server s2 is unhealthy }
   - name: a receiver that fails, a subscriber that is behind, and an agent without servers
     interval: 1m
@@ -140,3 +140,61 @@ tests:
             exp_annotations:
               summary: The agent at web-1 reaches no server
               description: "`rollcall doctor` on that host looks for the cause."
+  - name: alerts and their waits outlast ten minutes without a leader, and end when the next leader says so
+    interval: 1m
+    input_series:
+      - series: 'up{job="r", instance="s1"}'
+        values: "1x4 0x25"
+      - series: 'rollcall_problems{job="r", instance="s1", severity="critical"}'
+        values: "1x4 stale"
+      - series: 'rollcall_problems{job="r", instance="s2", severity="critical"}'
+        values: "_x15 1x4 0x10"
+      - series: 'rollcall_problem{job="r", instance="s1", kind="check", node="a", check="http", status="critical"}'
+        values: "1x4 stale"
+      - series: 'rollcall_problem{job="r", instance="s2", kind="check", node="a", check="http", status="critical"}'
+        values: "_x15 1x4 stale"
+      - series: 'rollcall_problem{job="r", instance="s1", kind="check", node="a", check="disk", status="warning"}'
+        values: "1x4 stale"
+      - series: 'rollcall_problem{job="r", instance="s2", kind="check", node="a", check="disk", status="warning"}'
+        values: "_x15 1x4 stale"
+      - series: 'rollcall_server_healthy{job="r", instance="s1", server="s3"}'
+        values: "0x4 stale"
+      - series: 'rollcall_server_healthy{job="r", instance="s2", server="s3"}'
+        values: "_x15 0x4 1x10"
+      - series: 'rollcall_receiver_reachable{job="r", instance="s1", receiver="pager"}'
+        values: "0x4 stale"
+      - series: 'rollcall_receiver_reachable{job="r", instance="s2", receiver="pager"}'
+        values: "_x15 0x4 1x10"
+    promql_expr_test:
+      # The number of evaluations, 15 s apart, in which each alert has fired from minute 11 to minute 19.
+      - expr: sum by (alertname) (count_over_time(ALERTS{alertstate="firing", job="r"}[8m1s]))
+        eval_time: 19m
+        exp_samples:
+          - { labels: '{alertname="RollcallCheckCritical"}', value: 33 }
+          - { labels: '{alertname="RollcallCheckWarning"}', value: 33 }
+          - { labels: '{alertname="RollcallServerUnhealthy"}', value: 33 }
+          - { labels: '{alertname="RollcallReceiverUnreachable"}', value: 33 }
+      - { expr: 'ALERTS{job="r"}', eval_time: 23m, exp_samples: [] }
+  - name: two servers that both report for a moment cause one alert, and a short problem causes none
+    interval: 15s
+    input_series:
+      - series: 'up{job="r", instance="s1"}'
+        values: "1x20"
+      - series: 'rollcall_problems{job="r", instance="s1"}'
+        values: "1x4 stale"
+      - series: 'rollcall_problems{job="r", instance="s2"}'
+        values: "_x3 1x17"
+      - series: 'rollcall_problem{job="r", instance="s1", kind="service", service="web"}'
+        values: "1x4 stale"
+      - series: 'rollcall_problem{job="r", instance="s2", kind="service", service="web"}'
+        values: "_x3 1x17"
+      - series: 'rollcall_problem{job="r", instance="s1", kind="service", service="blip"}'
+        values: "_x3 1 1 stale"
+    alert_rule_test:
+      - &one_alert
+        eval_time: 1m
+        alertname: RollcallServiceCritical
+        exp_alerts:
+          - exp_labels: { severity: critical, job: r, kind: service, service: web }
+            exp_annotations: { summary: Service web has too few healthy instances }
+      - { <<: *one_alert, eval_time: 2m }
