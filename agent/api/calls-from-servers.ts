@@ -13,7 +13,7 @@ import type { RunHistory } from '../link/servers/run-history.ts';
 import type { AppliedWork } from '../local/applied/applied-work.ts';
 import type { LocalServices } from '../local/local-services.ts';
 import { runCheck, setMaintenance } from '../local/operator-actions.ts';
-import { figuresOf } from '../local/result-figures.ts';
+import { figuresOf, measurementOf } from '../local/result-figures.ts';
 import type { RunningChecks } from '../local/running-checks.ts';
 
 /**
@@ -21,6 +21,8 @@ import type { RunningChecks } from '../local/running-checks.ts';
  * uses the output in the catalog.
  */
 const outputBytesMax = 1_048_576;
+/** What one measured value counts toward that limit. Its name can have 200 characters. */
+const valueBytes = 512;
 
 interface CallbackPorts {
   token(): string | undefined;
@@ -143,7 +145,7 @@ function checkOutputs(
 function newestResults(
   local: Pick<LocalServices, 'checks' | 'runner'>,
   targetCheck: CallbackPorts['targetCheck'],
-  { checks, outputMax }: RpcCalls['agent.results']['params'],
+  { checks, outputMax, withMeasurements }: RpcCalls['agent.results']['params'],
 ): NewestResult[] {
   const own = new Map(local.checks().map((check) => [check.id, check]));
   const results: NewestResult[] = [];
@@ -154,9 +156,19 @@ function newestResults(
     const atWallMs = own.get(id)?.resultAtWallMs ?? view?.resultWallMs;
     if (check === undefined || !atWallMs) continue;
     const output = check.output.slice(0, outputMax);
-    bytes += Buffer.byteLength(id) + Buffer.byteLength(output);
+    // A run that this agent could not make has measured nothing about a target.
+    const measurement = withMeasurements && !view?.lastResult?.cannotCheck ? measurementOf(view) : undefined;
+    bytes +=
+      Buffer.byteLength(id) + Buffer.byteLength(output) + (measurement?.values.length ?? 0) * valueBytes;
     if (bytes > outputBytesMax) break;
-    results.push({ id, status: check.status, output, atWallMs, ...figuresOf(view) });
+    results.push({
+      id,
+      status: check.status,
+      output,
+      atWallMs,
+      ...figuresOf(view),
+      ...(measurement && { measurement }),
+    });
   }
   return results;
 }

@@ -3,6 +3,7 @@
  * change.
  */
 
+import { type MeasuredValue, measuredValues } from '../../checks/measured-values.ts';
 import { runOnce } from '../../checks/run-once.ts';
 import { applyResult, initialState } from '../../checks/status-machine.ts';
 import type { CheckResult, CheckTypes, ItemResult } from '../../checks/types/check-type.ts';
@@ -22,6 +23,7 @@ export interface TestRun {
   /** The failed first attempt, if the run of a target's check was repeated as an agent does. */
   readonly repeated?: CheckResult;
   readonly durationMs: number;
+  readonly values: readonly MeasuredValue[];
   readonly from: CheckStatus;
   readonly to: CheckStatus;
   /** Consecutive good and bad results, including this one. */
@@ -60,6 +62,7 @@ export async function* testCheck(
       result,
       ...(repeated && { repeated }),
       durationMs,
+      values: measuredValues(result, host.clock.wallMs()),
       from: before.status,
       to: state.status,
       successes: state.successes,
@@ -70,8 +73,8 @@ export async function* testCheck(
 
 /** Formats the result of one run and its effect on the status. The text ends with a newline. */
 export function formatTestRun(run: TestRun, definition: CheckDefinition, display = plainDisplay): string {
-  const { result, from, to, durationMs } = run;
-  const { status, output, metrics = [], details = {} } = result;
+  const { result, from, to, durationMs, values: metrics } = run;
+  const { status, output, details = {} } = result;
   // Other types are also inconclusive about items that are fine, such as a unit that need not run.
   const items = definition.spec.type === 'kubernetes' ? result.items?.map(explainInconclusive) : result.items;
   const lines = [

@@ -330,7 +330,6 @@ export class LocalServices {
       serviceTags: service?.tags ?? [],
       changedAtWallMs: view?.changedWallMs ?? 0,
       resultAtWallMs: view?.resultWallMs ?? 0,
-      durationMs: view?.durationMs ?? null,
       restored: view?.restored ?? false,
       intervalMs: view?.definition.intervalMs ?? 0,
       timeoutMs: view?.definition.timeoutMs ?? 0,

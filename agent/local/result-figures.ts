@@ -1,9 +1,10 @@
-/** Takes the figures that the web page shows from the newest run of a check. */
+/** Takes the figures for the web page and for Prometheus from the newest run of a check. */
+import { measuredValues } from '../../checks/measured-values.ts';
 import type { CheckView, RunReport } from '../../checks/reports.ts';
 import { dayMs } from '../../checks/types/certificate-expiry.ts';
 import { requestTypes } from '../../proto/schema/check-type-table.ts';
-import { unixMsMax } from '../../proto/schema/limits.ts';
-import type { NewestResult } from '../../proto/schema/rpc/agents.ts';
+import { measuredValuesMax, unixMsMax } from '../../proto/schema/limits.ts';
+import type { Measurement, NewestResult } from '../../proto/schema/rpc/agents.ts';
 
 type Figures = Omit<NewestResult, 'id' | 'status' | 'output' | 'atWallMs'>;
 
@@ -16,7 +17,18 @@ export function figuresOf(view: CheckView | undefined): Figures {
     responseMs: isCurrent ? responseMsOf({ ...view, result: view.lastResult }) : null,
     certificateEndWallMs: isCurrent ? certificateEndOf(view) : null,
     usedPercent: isCurrent ? usageOf(view) : null,
+    ...(isCurrent && view.lastResult?.phasesMs && { phasesMs: view.lastResult.phasesMs }),
   };
+}
+
+/** Returns what the newest run has measured, unless the check is stale or has not run since the agent's start. */
+export function measurementOf(view: CheckView | undefined): Measurement | undefined {
+  if (!view?.lastResult || view.durationMs === null || view.status === 'stale') return undefined;
+  const values = measuredValues(view.lastResult, view.resultWallMs ?? 0)
+    .filter(({ value }) => Number.isFinite(value))
+    .slice(0, measuredValuesMax)
+    .map(({ name, unit, value }) => [name, unit, value] as const);
+  return { durationMs: view.durationMs, values };
 }
 
 function intervalOf({ definition, failures }: CheckView): number | null {

@@ -2,6 +2,7 @@
  * Runs the checks of this host, wherever they are defined, and writes their results to the rows that
  * anti-entropy sends to the servers.
  */
+import { measuredValues } from '../../checks/measured-values.ts';
 import type { RunReport, StatusChange } from '../../checks/reports.ts';
 import type { CheckRunner } from '../../checks/runner.ts';
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
@@ -15,7 +16,7 @@ import { ItemChecks } from './item-checks.ts';
 import { ProgramChecks } from './program-checks.ts';
 import { ServiceRemovals } from './service-removals.ts';
 import { ShutdownFailures, type ShutdownFailuresPorts } from './shutdown-failures.ts';
-import type { CheckMetrics, CheckRun, TtlUpdateResult } from './types.ts';
+import type { CheckRun, TtlUpdateResult } from './types.ts';
 import { ValueHistory } from './value-history.ts';
 
 export interface RunningChecksPorts extends AliasRunnerPorts, Pick<ShutdownFailuresPorts, 'isShuttingDown'> {
@@ -91,14 +92,6 @@ export class RunningChecks {
     this.#aliases.stop();
   }
 
-  /** Returns the metrics from the newest run of each check. Checks without metrics are left out. */
-  measured(): readonly CheckMetrics[] {
-    return this.runner.views().flatMap(({ definition, lastResult }) => {
-      const { metrics = [] } = lastResult ?? {};
-      return metrics.length === 0 ? [] : [{ check: definition.id, service: definition.serviceId, metrics }];
-    });
-  }
-
   /**
    * Runs the check now, or waits for the run in progress. For an item that a pattern found, runs the check
    * with the pattern.
@@ -114,7 +107,8 @@ export class RunningChecks {
     // If the check no longer exists, it was the check of a mount, unit or container that has just passed.
     // Such checks are removed when they pass.
     const to = this.runner.view(id)?.status ?? 'passing';
-    return { result, durationMs: after.durationMs ?? 0, from: before.status, to };
+    const values = measuredValues(result, this.#ports.clock.wallMs());
+    return { result, durationMs: after.durationMs ?? 0, values, from: before.status, to };
   }
 
   /** See `CheckRunner.recheck`. The servers get the new output too, because they are about to send a message. */

@@ -1,5 +1,5 @@
 /** What `LocalServices` reports about the checks of this host. */
-import type { Metric } from '../../checks/perfdata.ts';
+import type { MeasuredValue } from '../../checks/measured-values.ts';
 import type { CheckResult } from '../../checks/types/check-type.ts';
 import type { OwnCheck } from '../../proto/schema/catalog.ts';
 import type { CheckStatus } from '../../proto/schema/status.ts';
@@ -15,8 +15,6 @@ export interface LocalCheck extends OwnCheck {
   readonly changedAtWallMs: number;
   /** Time of the newest result, in Unix milliseconds; 0 if there is none. */
   readonly resultAtWallMs: number;
-  /** Duration of the newest run; null before the first run. */
-  readonly durationMs: number | null;
   /** Whether the newest result was restored from before the agent's restart. */
   readonly restored: boolean;
   /** The check's interval, or 0 if it has none. */
@@ -24,18 +22,11 @@ export interface LocalCheck extends OwnCheck {
   readonly timeoutMs: number;
 }
 
-/** What the newest run of a check has measured. */
-export interface CheckMetrics {
-  readonly check: string;
-  /** Id of the check's service; `''` for a node-level check. */
-  readonly service: string;
-  readonly metrics: readonly Metric[];
-}
-
 /** A run that an API client requested. */
 export interface CheckRun {
   readonly result: CheckResult;
   readonly durationMs: number;
+  readonly values: readonly MeasuredValue[];
   /** Status of the check before and after the run. */
   readonly from: CheckStatus;
   readonly to: CheckStatus;

@@ -30,6 +30,8 @@ export const tagLengthMax = 4_096;
 export const mapKeysMax = 256;
 /** Maximum number of series of measured values that an agent sends for one check. */
 export const valueSeriesMax = 100;
+/** Maximum number of values of one run that an agent reports. It covers the 250 metrics of a plugin. */
+export const measuredValuesMax = 256;
 /** Maximum number of response times in one report of an agent, and the age from which a time is not sent. */
 export const reportedTimes = { countMax: 1_000, ageMsMax: 3_600_000 } as const;
 /** The end of the year 9999 in Unix milliseconds. Later times have no form in RFC 3339. */

@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import { job } from './api/applied.ts';
 import { acknowledgement } from './api/problem.ts';
+import { httpPhases } from './http-phases.ts';
 import { nodeKinds } from './node-kind.ts';
 
 const text = z.string();
@@ -42,6 +43,12 @@ const checkFigures = z.object({
   Output: text,
   IntervalSeconds: z.number().nullable(),
   ...networkFigures,
+  Phases: z
+    .array(z.object({ Name: z.enum(httpPhases), Ms: z.number() }))
+    .optional()
+    .describe(
+      'For an `http` check: the phases that the newest run has begun, each summed over all redirects.',
+    ),
 });
 export type CheckFigures = Readonly<z.infer<typeof checkFigures>>;
 

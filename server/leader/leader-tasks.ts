@@ -51,6 +51,7 @@ import { trimEvents } from './retention.ts';
 import { type LeaderMonitor, startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
 import { SessionExpiry } from './session-expiry.ts';
 import { SiteLeases } from './site-checks/leases.ts';
+import { TargetMeasurements } from './targets/measurements.ts';
 import { TargetMonitor } from './targets/monitor.ts';
 import { ResponseTimes } from './targets/response-times.ts';
 
@@ -158,6 +159,8 @@ export class LeaderTasks {
   sessions: SessionExpiry | null = null;
   /** Null while `targets` is. */
   siteLeases: SiteLeases | null = null;
+  /** Null while `targets` is. */
+  targetMeasurements: TargetMeasurements | null = null;
   /** The self-monitoring of the last term in which this server has led. */
   monitor: LeaderMonitor | null = null;
   readonly #options: LeaderTasksOptions;
@@ -341,6 +344,7 @@ export class LeaderTasks {
     this.targets = null;
     this.sessions = null;
     this.siteLeases = null;
+    this.targetMeasurements = null;
   }
 
   #isAfterRestart(): boolean {
@@ -395,6 +399,7 @@ export class LeaderTasks {
       this.targets = new TargetMonitor(this.#leader, signal);
       this.sessions = new SessionExpiry(this.#leader, signal);
       this.siteLeases = new SiteLeases({ ...this.#leader, localRpc: this.#options.localRpc }, signal);
+      this.targetMeasurements = new TargetMeasurements({ ...this.#leader, localRpc: this.#options.localRpc });
       const { agentMonitor, autopilot, cursors, notify } = this;
       for (const task of [agentMonitor, autopilot, cursors, this.rateLimits, this.responseTimes])
         task.start(signal);

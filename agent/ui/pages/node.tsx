@@ -7,6 +7,7 @@ import { DefinitionActions, DefinitionDetails, RequiredText } from '../edit/defi
 import { WhoIsTold } from '../edit/who-is-told.tsx';
 import { FailureStorySection } from '../history/failure.tsx';
 import { AvailabilityHistory } from '../history/history.tsx';
+import { Phases } from '../history/phases.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
 import { TargetValues, Values } from '../history/values.tsx';
 import { Address, Fact, Labels, Notes } from '../parts/about.tsx';
@@ -51,6 +52,7 @@ export function NodePage({ name }: { name: string }) {
       {node?.State === 'alive' && node.Kind === 'host' && <Resources host={name} />}
       <ProblemList selection={{ node: name }} />
       {isTarget && node.Figures && <KeyFigures figures={node.Figures} />}
+      {isTarget && <Phases checks={checks?.Rows ?? []} />}
       {isTarget && (
         <AvailabilityHistory
           kind="node"

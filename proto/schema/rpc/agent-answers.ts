@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { isRecord } from '../../encoding/type-guards.ts';
 import type { RpcCalls, ValueSeries } from '../../rpc/rpc.ts';
 import { boundedCheckId, boundedName, shortenedTo, unixMs } from '../bounded.ts';
-import { nameLengthMax, unixMsMax, valueSeriesMax } from '../limits.ts';
+import { measuredValuesMax, nameLengthMax, unixMsMax, valueSeriesMax } from '../limits.ts';
 import { checkStatus } from '../status.ts';
 import { outputChecksMax, testedChecksMax } from './agents.ts';
 import { keyringAnswer } from './keyring.ts';
@@ -50,6 +50,7 @@ const outputs = z
   .pipe(z.record(boundedCheckId, z.object({ output: z.string(), atWallMs: unixMs })));
 
 const figure = z.number().nonnegative().nullable();
+const phase = z.number().nonnegative().optional();
 const result = z.object({
   id: z.string(),
   status: boundedName,
@@ -59,6 +60,15 @@ const result = z.object({
   responseMs: figure,
   certificateEndWallMs: unixMs.nullable(),
   usedPercent: z.number().nullable(),
+  phasesMs: z
+    .object({ lookup: phase, connect: phase, tls: phase, first_byte: phase, transfer: phase })
+    .optional(),
+  measurement: z
+    .object({
+      durationMs: z.number().nonnegative(),
+      values: listOf(z.tuple([label, label, z.number()]), measuredValuesMax),
+    })
+    .optional(),
 });
 
 const run = z.object({

@@ -1,6 +1,7 @@
 /** Requests that a server passes on to the agent of a node. */
 import * as z from 'zod';
 import type { FleetCheckDefinition } from '../definitions/applied.ts';
+import type { PhaseTimes } from '../http-phases.ts';
 import { maintenanceMsMax } from '../limits.ts';
 import type { RunReport } from './liveness.ts';
 import { call, type Nothing, noParams } from './wire.ts';
@@ -44,6 +45,16 @@ export interface NewestResult {
   readonly certificateEndWallMs: number | null;
   /** How full the memory or the fullest file system is. */
   readonly usedPercent: number | null;
+  /** Only for an `http` check. */
+  readonly phasesMs?: PhaseTimes | undefined;
+  /** Only with `withMeasurements`, and only if the result is current. */
+  readonly measurement?: Measurement | undefined;
+}
+
+/** What one run of a check has measured. */
+export interface Measurement {
+  readonly durationMs: number;
+  readonly values: ReadonlyArray<readonly [name: string, unit: string, value: number]>;
 }
 
 /** A check that is not saved, for `agent.test`. */
@@ -111,7 +122,12 @@ export const agentRpc = {
    * `agent.output`.
    */
   'agent.results': call(
-    z.object({ node, checks: z.array(id).max(outputChecksMax), outputMax: z.int().nonnegative() }),
+    z.object({
+      node,
+      checks: z.array(id).max(outputChecksMax),
+      outputMax: z.int().nonnegative(),
+      withMeasurements: z.boolean().optional(),
+    }),
   ).returns<{
     results: readonly NewestResult[];
     /** The ids of the agent's checks with `once_per_site`. Missing while the agent starts. */

@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import type { CheckRow, NodeRow, ServiceRow } from '../catalog.ts';
 import { catalogCommand } from '../command.ts';
+import type { Measurement } from './agents.ts';
 import { eventFilter } from './events.ts';
 import { type ReadAnswer, readOptions, readWire } from './read.ts';
 import { call } from './wire.ts';
@@ -96,6 +97,15 @@ export interface RemoteCounts {
   readonly sites: ReadonlyArray<readonly [name: string, state: NodeRow['state']]>;
 }
 
+/** A check with what its newest run has measured, if that is known and current. */
+export interface MeasuredCheck extends Partial<Measurement> {
+  readonly node: string;
+  readonly check: string;
+  /** The name of the check's service, or ''. */
+  readonly service: string;
+  readonly status: string;
+}
+
 export const catalogRpc = {
   'catalog.query': read.query,
   'catalog.indexes': read.indexes,
@@ -110,6 +120,8 @@ export const catalogRpc = {
     checks: ReadonlyArray<readonly [status: string, count: number]>;
     remote?: RemoteCounts;
   }>(),
+  /** Returns all checks of targets, for `/metrics`. The leader asks their agents for the measurements. */
+  'catalog.targetMetrics': call(z.object({})).returns<{ checks: readonly MeasuredCheck[] }>(),
   'catalog.versions': read.versions,
   /**
    * Writes for external nodes (`catalog.register`, `catalog.deregister`) and operator commands (`node.left`,

@@ -6,7 +6,8 @@ import type { Access } from '../../../proto/acl/access.ts';
 import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { networkTypes } from '../../../proto/schema/check-type-table.ts';
-import type { ListedCheck, ListedNode, NodeFigures } from '../../../proto/schema/lists.ts';
+import { httpPhases, type PhaseTimes } from '../../../proto/schema/http-phases.ts';
+import type { CheckFigures, ListedCheck, ListedNode, NodeFigures } from '../../../proto/schema/lists.ts';
 import type { NewestResult } from '../../../proto/schema/rpc/agents.ts';
 import { isoTime } from '../../../proto/time/iso-time.ts';
 import { shownCheckName } from '../../../proto/wording/plain-words.ts';
@@ -51,9 +52,14 @@ export async function withCheckFigures(
       IntervalSeconds: result.intervalMs && result.intervalMs / 1_000,
       ResponseMs: result.responseMs,
       CertificateEnd: isoTime(result.certificateEndWallMs),
+      ...(result.phasesMs && { Phases: phasesOf(result.phasesMs) }),
     };
     return { ...row, Figures };
   });
+}
+
+function phasesOf(timesMs: PhaseTimes): NonNullable<CheckFigures['Phases']> {
+  return httpPhases.flatMap((Name) => (timesMs[Name] === undefined ? [] : { Name, Ms: timesMs[Name] }));
 }
 
 export async function withCheckHistories(

@@ -80,6 +80,7 @@ test('a workload that still has time is marked, and its lines stay apart', () =>
     run: 1,
     result,
     durationMs: 1,
+    values: [],
     from: 'passing',
     to: 'passing',
     successes: 1,

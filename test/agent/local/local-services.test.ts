@@ -310,16 +310,6 @@ test('without enable_script_checks, a container check of an API client is remove
   expect(local.checks().map(({ id }) => id)).toEqual(['file']);
 });
 
-test('`measured` has the metrics of the newest run of each check', async () => {
-  const { local, kinds, clock } = localHost();
-  local.start(files({ checks: [every10s({ id: 'door' }), define({ id: 'job', ttl: '1m' })] }));
-  expect(local.running.measured()).toEqual([]);
-  const draught = { name: 'draught', value: 3, unit: 'm/s', warning: '', critical: '', min: 0, max: null };
-  kinds.metrics = [draught];
-  await clock.settleFor(5_000);
-  expect(local.running.measured()).toEqual([{ check: 'door', service: '', metrics: [draught] }]);
-});
-
 test('`runCheck` runs a check, but no TTL check', async () => {
   const { local, kinds, clock } = localHost();
   const checks = [every10s({ id: 'door', failures_before_critical: 2 }), define({ id: 'job', ttl: '1m' })];

@@ -2,7 +2,17 @@
 import { agentMetrics } from '../../../agent/api/http/metrics/agent-metrics.ts';
 import { clusterMetrics } from '../../../agent/api/http/metrics/cluster-metrics.ts';
 import type { Metric } from '../../../agent/api/http/metrics/metric.ts';
+import type { HttpPhase } from '../../../proto/schema/http-phases.ts';
 import { code, page, table } from './markdown.ts';
+
+const httpValues: Readonly<Record<HttpPhase | 'days', string>> = {
+  lookup: 'Time to resolve the name of the server, or that of the proxy.',
+  connect: 'Time to open the TCP connection. With a proxy, it lasts until the tunnel to the server is open.',
+  tls: 'Time of the TLS handshake with the server. Missing without TLS.',
+  first_byte: 'Time from the request to the first byte of the response.',
+  transfer: 'Time from the first byte until the check has read as much of the body as it needs.',
+  days: 'Days until the certificate expires, with the unit `d`. After redirects, the certificate that expires first counts. Missing without TLS, and if the run got no response.',
+};
 
 export async function metricsPage(): Promise<string> {
   const { agent, cluster } = await sampleMetrics();
@@ -15,6 +25,16 @@ export async function metricsPage(): Promise<string> {
     '## Metrics of the cluster',
     'The metrics in this table describe the whole cluster, and only the Raft leader reports them. Because no other agent reports a copy, a Prometheus query can sum a metric over all agents without counting anything twice.',
     metricTable(cluster),
+    '## Checks of websites and devices',
+    'The leader reports the three `rollcall_check_` metrics of the last table for every check of a target, with the name of the target as `node`. The status is the one in the catalog. The duration and the values are from the newest run of one agent, if possible of one that agrees with that status.',
+    'During a scrape, the leader asks the agents, and waits up to 1.5 seconds for them. From an agent on a slower link, it uses the answer to the scrape before. A check has only its status while it is stale, or while none of its agents answers.',
+    '## Values of an `http` check',
+    'These are the labels `name` of `rollcall_check_value`. The times have the unit `s`.',
+    table(
+      ['name', 'meaning'],
+      Object.entries(httpValues).map(([name, meaning]) => [code(name), meaning]),
+    ),
+    'Each time is the sum over all redirects, because every request opens its own connection. A failed run has the phases that it has begun, so the last one shows where a timeout was spent. A number that `assert.json` compares with a limit is also a value, with its path as the name.',
   );
 }
 
@@ -28,7 +48,8 @@ function metricTable(metrics: readonly Metric[]): string {
 
 /** The metrics of an agent that has one of everything. Only names and labels are meaningful. */
 export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metric[] }> {
-  const check = { id: 'disk', status: 'critical', changedAtWallMs: 1, durationMs: 1 };
+  const check = { id: 'disk', status: 'critical', changedAtWallMs: 1 };
+  const view = { durationMs: 1, lastResult: { metrics: [{ value: 1 }] } };
   const answers: Readonly<Record<string, unknown>> = {
     status: { firstOffset: 1, lastOffset: 1 },
     'cursor.list': { cursors: [{}] },
@@ -38,12 +59,14 @@ export async function sampleMetrics(): Promise<{ agent: Metric[]; cluster: Metri
       checks: [],
       remote: { hosts: [['lisbon', {}]], sites: [['lisbon', 'alive']] },
     },
+    'catalog.targetMetrics': { checks: [{ durationMs: 1, values: [[]] }] },
     'problems.list': { problems: [{ suppressed: '' }], nodes: { expected: 1 } },
     'GET /v1/notify/status': { Configured: true, Lag: 0, Receivers: [{}] },
   };
   const context = {
     facts: { startedAtWallMs: 0 },
-    local: { checks: () => [check], running: { measured: () => [{ metrics: [{}] }] } },
+    local: { checks: () => [check], runner: { view: () => view } },
+    clock: { nowMs: () => 0 },
     gossip: { membership: { members: () => [], stats: async () => ({}) } },
     refusedConnections: () => ({}),
     dnsAnswers: [],

@@ -48,7 +48,7 @@ export function shapeLocalCheck(check: LocalCheck, node: string, pending: Pendin
  */
 export function shapeRun(
   id: string,
-  { result, durationMs, from, to }: CheckRun,
+  { result, durationMs, values, from, to }: CheckRun,
   pending: PendingStatus,
 ): ApiCheckRun {
   return {
@@ -56,7 +56,7 @@ export function shapeRun(
     Result: result.status,
     Output: result.output,
     DurationMs: Math.round(durationMs),
-    Metrics: (result.metrics ?? []).map(({ name, value, unit }) => ({
+    Metrics: values.map(({ name, value, unit }) => ({
       Name: name,
       Value: value,
       Unit: unit,

@@ -3,8 +3,9 @@
  * `format=prometheus` as text.
  */
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced, runStep } from '../../../../proto/runtime/slices/scheduler.ts';
-import type { Metric, MetricValue } from '../metrics/metric.ts';
+import { joinedByName, type Metric, type MetricValue } from '../metrics/metric.ts';
 import { prometheusText, prometheusType } from '../metrics/prometheus-text.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';
@@ -36,17 +37,25 @@ async function readableMetrics({ access }: ApiRequest, context: RouteContext): P
   // Only the leader has cluster metrics. They are read with the agent's own token and not with the API
   // client's, because totals over only the rows that the client may read would hide failures from alert
   // rules.
-  const cluster = await clusterMetrics({ rpc: context.agentRpc, raftStatus: context.raftStatus });
-  const all = [...(await agentMetrics(context)), ...cluster];
+  const cluster = await clusterMetrics({
+    rpc: context.agentRpc,
+    clock: context.clock,
+    raftStatus: context.raftStatus,
+  });
+  const all = joinedByName([...(await agentMetrics(context)), ...cluster]);
   if (access.readsAll) return all;
   // `agent:read` covers only this node. The leader's metrics about other nodes and about services need their
   // own read permissions.
   const isReadable = ({ labels: { node, service } }: MetricValue) =>
     (!node || node === context.facts.node || access.allows('node:read', node)) &&
     (!service || access.allows('service:read', service));
-  return runStep(context.clock, () =>
-    all.map((metric) => ({ ...metric, values: metric.values.filter(isReadable) })),
-  );
+  const readable: Metric[] = [];
+  for (const metric of all)
+    readable.push({
+      ...metric,
+      values: await runSliced(context.clock, filterSliced(metric.values, isReadable)),
+    });
+  return readable;
 }
 
 async function metrics(request: ApiRequest, context: RouteContext): Promise<ApiResponse<ApiMetrics>> {

@@ -1,12 +1,15 @@
 /** Metrics that every agent has: its own checks, its view of gossip, and its connection to the servers. */
-import { checkStatuses } from '../../../../proto/schema/constants.ts';
+import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { Membership } from '../../../gossip/core/membership.ts';
+import { measurementOf } from '../../../local/result-figures.ts';
 import type { HttpContext } from '../context.ts';
-import { countByState, counter, gauge, type Metric, stateSet, sumByState } from './metric.ts';
+import { checkMetrics } from './check-metrics.ts';
+import { countByState, counter, gauge, type Metric, sumByState } from './metric.ts';
 
 type Context = Pick<
   HttpContext,
   | 'local'
+  | 'clock'
   | 'gossip'
   | 'facts'
   | 'journalLength'
@@ -34,7 +37,7 @@ export async function agentMetrics(context: Context): Promise<Metric[]> {
       { labels: { version: facts.version, datacenter: facts.datacenter, node: facts.node }, value: 1 },
     ]),
     ...processMetrics(facts.startedAtWallMs),
-    ...checkMetrics(context),
+    ...(await ownCheckMetrics(context)),
     ...(membership ? gossipMetrics(membership, gossipStats) : []),
     counter(
       'rollcall_connections_refused_total',
@@ -89,7 +92,7 @@ function residentBytes(): number | [] {
   }
 }
 
-function checkMetrics({ local, facts: { node } }: Context): Metric[] {
+async function ownCheckMetrics({ local, clock, facts: { node } }: Context): Promise<Metric[]> {
   const checks = local.checks();
   const labelsOf = ({ id, serviceName }: (typeof checks)[number]) => ({
     node,
@@ -97,27 +100,18 @@ function checkMetrics({ local, facts: { node } }: Context): Metric[] {
     service: serviceName,
   });
   const changed = checks.filter(({ changedAtWallMs }) => changedAtWallMs > 0);
-  const timed = checks.flatMap((check) =>
-    check.durationMs === null ? [] : [{ labels: labelsOf(check), value: check.durationMs / 1_000 }],
-  );
-  const values = local.running
-    .measured()
-    .flatMap(({ check, service, metrics }) =>
-      metrics.map(({ name, value, unit }) => ({ labels: { node, check, service, name, unit }, value })),
-    );
+  const measured = checks.map((check) => ({
+    ...labelsOf(check),
+    status: check.status,
+    ...measurementOf(local.runner.view(check.id)),
+  }));
   return [
-    gauge(
-      'rollcall_check_status',
-      "Status of this agent's checks, with one series for each check and status. The value is 1 for the current status, and otherwise 0.",
-      checks.flatMap((check) => stateSet(labelsOf(check), 'status', checkStatuses, check.status)),
-    ),
+    ...(await runSliced(clock, checkMetrics(measured))),
     gauge(
       'rollcall_check_status_changed_timestamp_seconds',
       'When the status of a check last changed, in Unix time.',
       changed.map((check) => ({ labels: labelsOf(check), value: check.changedAtWallMs / 1_000 })),
     ),
-    gauge('rollcall_check_duration_seconds', 'Time that the newest run of a check took.', timed),
-    gauge('rollcall_check_value', 'Values that the newest run of a check has measured.', values),
   ];
 }
 

@@ -5,11 +5,13 @@
 
 import { isExpected } from '../../../../proto/errors.ts';
 import type { Rpc } from '../../../../proto/rpc/rpc.ts';
+import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiReceiver } from '../../../../proto/schema/api/notify.ts';
 import { checkStatuses } from '../../../../proto/schema/constants.ts';
 import type { NodeState } from '../../../../proto/schema/status.ts';
 import { eventLogStatus } from '../../../link/servers/event-feed.ts';
 import type { HttpContext } from '../context.ts';
+import { checkMetrics } from './check-metrics.ts';
 import { countByState, counter, gauge, type Metric, sumByState } from './metric.ts';
 
 const nodeStates: readonly NodeState[] = ['alive', 'failed', 'left'];
@@ -26,10 +28,20 @@ const nodeUpMetrics = new WeakMap<object, Metric>();
 
 export async function clusterMetrics({
   rpc,
+  clock,
   raftStatus,
-}: Pick<HttpContext, 'rpc' | 'raftStatus'>): Promise<Metric[]> {
+}: Pick<HttpContext, 'rpc' | 'clock' | 'raftStatus'>): Promise<Metric[]> {
   if (raftStatus()?.state !== 'Leader') return [];
-  const parts = [eventMetrics, serverMetrics, catalogMetrics, problemMetrics, notificationMetrics];
+  const targetMetrics = async () =>
+    runSliced(clock, checkMetrics((await rpc.call('catalog.targetMetrics', {})).checks));
+  const parts = [
+    eventMetrics,
+    serverMetrics,
+    catalogMetrics,
+    targetMetrics,
+    problemMetrics,
+    notificationMetrics,
+  ];
   return (await Promise.all(parts.map((part) => part(rpc).catch(none)))).flat();
 }
 

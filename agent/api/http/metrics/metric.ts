@@ -29,6 +29,17 @@ function metric(
   return { type, name, help, values: typeof values === 'number' ? [{ labels: {}, value: values }] : values };
 }
 
+/** Joins the metrics that have the same name, because Prometheus' format allows each name only once. */
+export function joinedByName(metrics: readonly Metric[]): Metric[] {
+  const groups = Map.groupBy(metrics, ({ name }) => name).values();
+  // A metric that stays the same object keeps its cached text.
+  return Array.from(groups, ([first, ...others]) =>
+    others.length === 0
+      ? first!
+      : { ...first!, values: first!.values.concat(...others.map(({ values }) => values)) },
+  );
+}
+
 /**
  * Returns one value per state in `keys`: 1 for the `current` state and 0 for the rest. That way no series
  * disappears when the state changes.

@@ -1,3 +1,4 @@
+import { ExpectedError } from '../../../../proto/errors.ts';
 import { limitRegisteredChecks } from '../../../../proto/schema/registration-limit.ts';
 import { catalogRpc } from '../../../../proto/schema/rpc/catalog.ts';
 import { costOf, type Writer } from '../../../leader/rate-limits.ts';
@@ -28,6 +29,15 @@ export const catalogMethods = defineMethods(catalogRpc, {
       const { lookups } = catalog;
       const remote = remoteCounts(catalog.nodes(), consensus.fsm.state.revokedNames);
       return { nodes: lookups.namesByState(), checks: lookups.checkStatus.counts(), remote };
+    },
+  },
+  'catalog.targetMetrics': {
+    access: 'servers',
+    ...localRead,
+    handle: async (_, { context }) => {
+      const { targetMeasurements } = leaderTasksOf(context);
+      if (targetMeasurements === null) throw new ExpectedError('NO_LEADER');
+      return { checks: await targetMeasurements.read() };
     },
   },
   'catalog.versions': versionsMethod(catalogRead, (context) => context.catalogRead),

@@ -203,6 +203,8 @@ export class FakeServer implements Rpc {
           remote: remoteCounts(catalog.nodes(), this.#fsm.state.revokedNames),
         };
       }
+      case 'catalog.targetMetrics':
+        return { checks: [] };
       case 'catalog.versions': {
         const { state } = this.#fsm;
         const versions = (params as RpcCalls['catalog.versions']['params']).queries

@@ -160,6 +160,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'catalog.listed': [validTokens, { query: filter, mode: 'default', maxStaleMs: null }],
   'catalog.metrics': [servers, {}],
   'catalog.query': [validTokens, { query: { of: 'nodes' }, mode: 'default', maxStaleMs: null }],
+  'catalog.targetMetrics': [servers, {}],
   'catalog.versions': [validTokens, { queries: [{ of: 'nodes' }], mode: 'default', maxStaleMs: null }],
   'catalog.write': [ownNode, { body: deregister, idempotencyKey: null }],
   'cursor.acknowledge': [managers, { name: 'pager', offset: 0 }],

@@ -102,6 +102,24 @@ test('the leader has the state of each node, the servers and the notifications',
   expect(text).toContain('rollcall_receiver_reachable{receiver="pager"} 0\n');
 });
 
+test("the checks of targets are in the same metrics as the leader's own checks", async () => {
+  const api = await startApi(leads);
+  const { call } = api.server;
+  const ofShop = { node: 'shop', check: 'web', service: '', status: 'critical' };
+  const checks = [{ ...ofShop, durationMs: 250, values: [['tls', 's', 0.1]] }];
+  api.server.call = (async (method, params) =>
+    method === 'catalog.targetMetrics' ? { checks } : call(method as never, params)) as typeof call;
+  await api.request('/v1/agent/check/register', { json: { Name: 'beat', TTL: '90s' } });
+  const { text } = await api.request('/metrics');
+  expect(text.match(/^# TYPE rollcall_check_status gauge$/gm)).toHaveLength(1);
+  expect(text.match(/^rollcall_check_(status|duration_seconds|value)\{.*[^0]$/gm)).toEqual([
+    'rollcall_check_status{node="client1",check="beat",service="",status="pending"} 1',
+    'rollcall_check_status{node="shop",check="web",service="",status="critical"} 1',
+    'rollcall_check_duration_seconds{node="shop",check="web",service=""} 0.25',
+    'rollcall_check_value{node="shop",check="web",service="",name="tls",unit="s"} 0.1',
+  ]);
+});
+
 test('an overloaded leader refuses the scrape instead of leaving out its problems', async () => {
   const api = await startApi(leads);
   api.server.call = () => Promise.reject(new ExpectedError('TOO_MANY_READS'));
