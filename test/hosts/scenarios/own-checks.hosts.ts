@@ -67,3 +67,15 @@ step('the default checks name the port and the unit of a frozen service that has
   await web.run('systemctl kill --signal=CONT wiki');
   await expect.poll(result).toBeUndefined();
 });
+
+step('what the unit of a repair has started survives SIGKILL for that unit', async () => {
+  const check = '{id: app, http: "http://127.0.0.1:8082/", interval: 1s, start_period: 0s}';
+  await web.write('/etc/rollcall.d/app.yaml', `checks: [${check}]\n`);
+  const command = '[Service]\nEnvironment="COMMAND=python3 -m http.server --directory /srv 8082"\n';
+  await web.write('/etc/systemd/system/rollcall-repair@app.service.d/command.conf', command);
+  await web.run('rollcall reload; systemctl daemon-reload; systemctl start rollcall-repair@app');
+  const page = () => web.run('curl --fail --silent http://127.0.0.1:8082/');
+  await expect.poll(page).toContain('html');
+  await web.run('systemctl kill --signal=KILL rollcall-repair@app; systemctl stop rollcall-repair@app');
+  expect(await page()).toContain('html');
+});
