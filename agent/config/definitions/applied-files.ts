@@ -12,10 +12,7 @@ import {
   uniqueName,
 } from '../../../proto/schema/definitions/applied.ts';
 import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
-import {
-  indexOfJoinedAddresses,
-  joinedAddressesText,
-} from '../../../proto/schema/notify/joined-addresses.ts';
+import { findAddressMistake } from '../../../proto/schema/notify/mail-addresses.ts';
 import { explainUnknownKey } from '../../../proto/wording/unknown-key.ts';
 import { type Problem, Problems } from '../problems.ts';
 import { keysAt } from '../schema.ts';
@@ -143,7 +140,7 @@ function withValidKeys(tree: SourceObject, problems: Problems): SourceObject {
     if (key === 'notify') {
       if (toPlain(value) !== useFiles)
         validateSettings(map([[key, { keyAt, value }]], tree.at), problems, isFilledByServers);
-      refuseJoinedAddresses(value, problems);
+      refuseAddressMistakes(value, problems);
       entries.set(key, { keyAt, value });
     } else if (key === 'status_page') {
       validateSettings(map([[key, { keyAt, value }]], tree.at), problems, () => false);
@@ -179,11 +176,12 @@ function isFilledByServers(node: SourceNode | undefined): boolean {
 }
 
 /** The servers refuse these too, but `validate` does not ask them. */
-function refuseJoinedAddresses(notify: SourceNode, problems: Problems): void {
+function refuseAddressMistakes(notify: SourceNode, problems: Problems): void {
   for (const [index, receiver] of [Object(toPlain(notify)).receivers].flat().entries()) {
-    const at = indexOfJoinedAddresses(receiver);
-    const path = ['receivers', index, 'to', at];
-    if (at >= 0) problems.error(placeOfValue(notify, path), ['notify', ...path], joinedAddressesText);
+    const mistake = findAddressMistake(receiver);
+    if (mistake === null) continue;
+    const path = ['receivers', index, ...mistake.path];
+    problems.error(placeOfValue(notify, path), ['notify', ...path], mistake.message);
   }
 }
 

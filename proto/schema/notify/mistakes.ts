@@ -7,7 +7,7 @@ import type { Path } from '../../wording/key-path.ts';
 import { suggest } from '../../wording/suggest.ts';
 import { type NotifyConfig, nobody } from './config.ts';
 import { notifyConfigOf } from './config-of.ts';
-import { indexOfJoinedAddresses, joinedAddressesText } from './joined-addresses.ts';
+import { findAddressMistake } from './mail-addresses.ts';
 import { findNeverMatching, findOverriddenByDefault, findUnusedKeys } from './route-mistakes.ts';
 import { receiversIn, takesAll, writtenRoutes } from './routes.ts';
 import type { NotifySettings } from './settings.ts';
@@ -25,8 +25,8 @@ export function reportNotifyMistakes(
     report('error', ['receivers', index, 'name'], `"${name}" is the name of another receiver too`);
   }
   for (const [index, receiver] of receivers.entries()) {
-    const at = indexOfJoinedAddresses(receiver);
-    if (at >= 0) report('refusal', ['receivers', index, 'to', at], joinedAddressesText);
+    const mistake = findAddressMistake(receiver);
+    if (mistake) report('refusal', ['receivers', index, ...mistake.path], mistake.message);
   }
   const checkNames = (path: Path, given: string | readonly string[] = []) => {
     const unknown = [given].flat().find((name) => !names.includes(name));

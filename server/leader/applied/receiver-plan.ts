@@ -7,10 +7,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { destinationRights, findAppliedError } from '../../../proto/schema/notify/applied.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
-import {
-  indexOfJoinedAddresses,
-  joinedAddressesText,
-} from '../../../proto/schema/notify/joined-addresses.ts';
+import { findAddressMistake } from '../../../proto/schema/notify/mail-addresses.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { receiversIn } from '../../../proto/schema/notify/routes.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
@@ -65,8 +62,8 @@ export function parseReceiver(state: Readonly<State>, given: unknown): ReceiverC
   });
   const error = findAppliedError({ receivers: [receiver] });
   if (error !== null) throw invalidAt(error.path.slice(2), error.message);
-  const joinedAt = indexOfJoinedAddresses(receiver);
-  if (joinedAt >= 0) throw invalidAt(['to', joinedAt], joinedAddressesText);
+  const mistake = findAddressMistake(receiver);
+  if (mistake !== null) throw invalidAt(mistake.path, mistake.message);
   return receiver as ReceiverConfig;
 }
 

@@ -5,7 +5,7 @@ import type { NodemailerError, SendMailOptions } from 'nodemailer';
 import { parseAddress } from '../../../../proto/parse/address.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import { tlsNameOptions } from '../../../../proto/runtime/network/tls-name.ts';
-import { recipientsIn } from '../../../../proto/schema/notify/joined-addresses.ts';
+import { recipientsIn } from '../../../../proto/schema/notify/mail-addresses.ts';
 import type { ReceiverOf } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Notification } from '../../notification.ts';
 import { connectionReason } from './common/connection-reason.ts';
@@ -190,18 +190,21 @@ function helloName(hostname: string, { from }: Config): string {
 }
 
 /**
- * Returns the delivery result for a mail whose recipients the mail server has refused, all or in part. The
- * mail is retried if a refusal was temporary (4xx), or if no recipient has received it. Otherwise the mail
- * counts as delivered, with a warning.
+ * Returns the delivery result for a mail whose recipients were refused, all or in part. The mail is retried if a
+ * refusal was temporary (4xx), or if the server has accepted no recipient. If some have received it, the mail
+ * otherwise counts as delivered, with a warning.
  */
 function refusalResult(
   refusals: readonly NodemailerError[],
   accepted: readonly string[],
   { redact }: ReceiverContext,
 ): DeliveryResult {
-  const answers = refusals.map(({ recipient, response = '' }) => `${recipient}: ${response}`);
+  const answers = refusals.map(({ recipient, response, message }) => `${recipient}: ${response ?? message}`);
   const reason = oneLine(redact(`not accepted for ${answers.join('; ')}`), refusalCharsMax);
-  const isTemporary = refusals.some(({ responseCode = 0 }) => responseCode < 500);
+  // Nodemailer refuses a malformed address itself, so there is no response, and no later attempt can succeed.
+  const ofServer = refusals.filter(({ response }) => response !== undefined);
+  const isTemporary = ofServer.some(({ responseCode = 0 }) => responseCode < 500);
+  if (accepted.length === 0 && ofServer.length === 0) return { kind: 'rejected', reason };
   if (accepted.length === 0) return { kind: 'retry', reason, ...(!isTemporary && { unauthorized: true }) };
   if (isTemporary) return { kind: 'retry', reason, accepted };
   return { kind: 'delivered', detail: reason, warning: reason };

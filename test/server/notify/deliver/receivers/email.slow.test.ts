@@ -216,6 +216,17 @@ test('one rejected recipient does not hide that the others got the mail', async 
   expect(await send({ ...config, to: ['gone@example.com'] })).toMatchObject({ kind: 'retry' });
 });
 
+test('a malformed recipient is refused for good, and the result says why', async () => {
+  const { port } = await mailServer({ authOptional: true });
+  const config = { ...mailbox, server: `localhost:${port}`, tls: 'optional' } as const;
+  const reason = expect.stringMatching(/^not accepted for ops@example\.\.com: Invalid recipient/);
+  expect(await send({ ...config, to: ['oncall@example.com', 'ops@example..com'] })).toMatchObject({
+    kind: 'delivered',
+    warning: reason,
+  });
+  expect(await send({ ...config, to: ['ops@example..com'] })).toEqual({ kind: 'rejected', reason });
+});
+
 test('a server that does not answer ends with the timeout', async () => {
   const { port } = await mailServer({ authOptional: true, onMailFrom: () => {} });
   const config = { ...mailbox, server: `localhost:${port}`, tls: 'optional', timeout: '300ms' } as const;
