@@ -37,7 +37,7 @@ export interface LeaderContext {
   readonly logger: Logger;
   readonly gossip: GossipView;
   readonly events: EventLog;
-  readonly notify: NotifyPorts & Pick<NotifyRules, 'timezone'>;
+  readonly notify: NotifyPorts & Pick<NotifyRules, 'timezone' | 'isApplied'>;
   /** See `ServerPorts.outside`. */
   readonly outside?: OutsidePorts | undefined;
   /** Highest command level (version of the set of Raft commands) that this server supports. */

@@ -154,7 +154,7 @@ test('a restored server notifies the applied receivers, and no client or log has
   const web = await addClient('web-1');
   const receivers = [
     { name: 'plain', type: 'webhook', url },
-    { name: 'from-file', type: 'webhook', url: `\${file:${urlFile}}` },
+    { name: 'from-file', type: 'webhook', url: `\${file:${urlFile}}`, default: true },
   ];
   writeFileSync(rules, JSON.stringify({ notify: { receivers, heartbeat: { url: `${url}-ping` } } }));
   expect(await s1.run('apply', rules)).toMatch(/^0 /);

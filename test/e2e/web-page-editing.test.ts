@@ -545,7 +545,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
       headers: { authorization: login },
       body: { a: 1 },
     };
-    const phone = { name: 'phone', type: 'apprise', url: `gotify://${address}/T0KEN` };
+    const phone = { name: 'phone', type: 'apprise', url: `gotify://${address}/T0KEN`, default: true };
     const targets = [api, { name: 'k-dns', checks: [dns] }, { name: 'k-shop', checks: [get] }];
     const file = join(agent.folder, 'imported.json');
     await writeFile(file, JSON.stringify({ targets, notify: { receivers: [hook, phone] } }));

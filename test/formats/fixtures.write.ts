@@ -114,7 +114,9 @@ async function fill(server: EnrolledHost, number: number): Promise<void> {
   };
   const ofPage = {
     cron_jobs: [{ name: `backup-${number}`, every: '24h' }],
-    notify: { receivers: [{ name: `hook-${number}`, type: 'webhook', url: 'http://127.0.0.1:1/' }] },
+    notify: {
+      receivers: [{ name: `hook-${number}`, type: 'webhook', url: 'http://127.0.0.1:1/', default: true }],
+    },
   };
   writeFileSync(`${server.home}/fleet.json`, JSON.stringify(definitions));
   writeFileSync(`${server.home}/page.json`, JSON.stringify(ofPage));

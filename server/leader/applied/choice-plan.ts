@@ -79,6 +79,8 @@ export function storeChoices(leader: LeaderContext, signal: AbortSignal): Promis
     const [state, config] = [leader.state(), notify.config()];
     const inputs = [config, state.receiverChoices, state.appliedRevision];
     if (!ruleOf(state, storesChoices)() || inputs.every((each, at) => each === checked[at])) return;
+    // A leader that cannot read the applied rules uses its files, which must not replace the choices.
+    if (state.appliedNotify !== '' && !notify.isApplied) return;
     const rows = currentRows(state, config);
     if (!isDeepStrictEqual(rows, state.receiverChoices))
       await propose({ kind: 'receivers.choices', after: state.appliedRevision, rows });

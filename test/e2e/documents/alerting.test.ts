@@ -123,7 +123,7 @@ describeWithPeers('guides to notifications, events and uptime', ['curl'], () => 
   test('the routes select the receivers that the guide shows', async () => {
     const guide = 'docs/how-to/set-up-notifications.md#send-each-team-its-own-problems';
     const receivers = ['shop-chat', 'pagerduty'].map(
-      (name) => `{name: ${name}, type: webhook, url: "${outsideUrl}/${name}"}`,
+      (name) => `{name: ${name}, type: webhook, url: "${outsideUrl}/${name}", default: false}`,
     );
     server.save('receivers.yaml', `notify: {receivers: [${receivers.join(', ')}]}`);
     await server.run('sudo rollcall apply receivers.yaml');

@@ -43,7 +43,12 @@ checks: [{id: disk, ttl: 1h, status: critical, start_period: 0s}, {id: port, tcp
   await asRoot('PUT', '/v1/acl/token', { ...ann, Policies: [{ Name: 'operator' }] });
 });
 
-const receiver = (name: string) => ({ name, type: 'webhook', url: `http://127.0.0.1:9/${name}` });
+const receiver = (name: string) => ({
+  name,
+  type: 'webhook',
+  url: `http://127.0.0.1:9/${name}`,
+  default: true,
+});
 const job = (every: string) => ({ Kind: 'cron_jobs', Definition: { name: 'backup', every } });
 const silence = { Node: 'db-1', For: '1h', Reason: 'new disks' };
 const plan = { ...silence, Maintenance: true };

@@ -13,7 +13,7 @@ targets: [{name: shop, checks: [{id: port, tcp: "127.0.0.1:1", interval: 1h}]}]
 cron_jobs: [{name: backup, every: 1d}]
 status_page: {title: Status}
 notify:
-  receivers: [{name: phone, type: apprise, url: "pover://user@SECRET"}, {name: script, type: exec, args: [page]}]
+  receivers: [{name: phone, type: apprise, url: "pover://user@SECRET"}, {name: script, type: exec, args: [page], default: false}]
   routes: [{receiver: phone}]`;
 
 async function apply(text: string, ...flags: string[]): Promise<string> {
@@ -62,7 +62,8 @@ test('a file that differs from the version of the page replaces it with a warnin
 });
 
 test('--prune removes only what belongs to files, and the page removes the rest', async () => {
-  const text = 'targets: []\nnotify: {receivers: [{name: chat, type: slack, url: "http://127.0.0.1:1"}]}';
+  const text =
+    'targets: []\nnotify: {receivers: [{name: chat, type: slack, url: "http://127.0.0.1:1", default: true}]}';
   expect((await apply(text, '--for-page', '--prune')).match(/^- [^,\n]+/gm)).toEqual([
     '- fleet check root',
     '- receiver script',

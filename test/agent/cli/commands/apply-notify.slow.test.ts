@@ -77,6 +77,14 @@ test('errors name the line and no secret', async () => {
   expect(await run('notify', 'test', 'ops')).toMatch(/did not accept .*404/);
 });
 
+test('a further receiver must say whether it gets everything', async () => {
+  const more = rules('more', siteUrl);
+  expect(await apply(more)).toMatch(
+    /applied.yml:1:.*"more" is to get everything.*default: true.*default: false/,
+  );
+  expect(await apply(more.replace('type:', 'default: true, type:'))).toContain('+ receiver more');
+});
+
 test('a receiver reads and connects only as far as the server allows', async () => {
   const file = join(harness.folder, 'url');
   expect(await apply(rules('more', `\${file:${file}}`))).toContain('cannot be read');
@@ -133,11 +141,8 @@ test('a receiver is unreachable until its program is installed', async () => {
   await expect.poll(() => run('notify', 'status')).toMatch(/^more +yes/m);
 });
 
-test('apply refuses routes that leave open who gets the rest', async () => {
+test('the dry run names what the routes leave without a receiver', async () => {
   const route = '{receiver: [ops, more], match: {labels: {team: db}}}';
-  expect(await apply(`notify: {routes: [${route}]}`)).toMatch(
-    /is to get everything.*default: true.*default: false/,
-  );
   expect(await apply(`notify: {routes: [${route}, {receiver: nobody}]}`, '--dry-run')).toMatch(
     /change, a failure of job reaches nobody\n/,
   );
@@ -149,7 +154,6 @@ test('a change that takes everything from a receiver or a cron job needs --prune
   );
   const job = (receivers: string) => `cron_jobs: [{name: job, every: 1h, receivers: ${receivers}}]`;
   expect(await apply(job('[mor]'))).toMatch(/applied.yml:1:.*no receiver "mor": did you mean "more"/);
-  expect(await apply(job('[more]'))).toContain('whether the receiver "more" is to get everything');
   const routes = 'notify: {routes: [{receiver: ops, match: {kind: node}}, {receiver: nobody}]}';
   expect(await apply(`${job('[more]')}\n${routes}`)).toContain('Applied');
   expect(await run('notify', 'explain', 'job/run')).toMatch(/^critical +more +receivers /m);

@@ -3,6 +3,7 @@ import { parse } from 'yaml';
 import { convertKuma } from '../../../../agent/config/kuma/convert.ts';
 import { type Kuma, kumaSchema } from '../../../../agent/config/kuma/schema.ts';
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
+import { unroutedSeverity, unroutedText } from '../../../../proto/schema/notify/audience.ts';
 import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { reportNotifyMistakes } from '../../../../proto/schema/notify/mistakes.ts';
 import { notifySchema } from '../../../../proto/schema/notify/settings.ts';
@@ -234,6 +235,8 @@ describe('who is told', () => {
       [...file.targets, ...(file.fleet_checks ?? [])].find(({ name, id }) => name === node || id === check) ??
       {};
     reportNotifyMistakes(settings, { complete: true, datacenter: 'dc1' }, (_, __, text) => expect.fail(text));
+    const unrouted = unroutedSeverity(notifyConfigOf(settings));
+    if (unrouted) expect.fail(unroutedText(unrouted));
     const empty = {
       service: '',
       serviceName: '',
