@@ -1,9 +1,9 @@
 /**
  * Index of the event log in memory, so that histories and searches do not read the whole log. Each server
- * extends it in the background, and a query adds only the newest events.
+ * extends it in the background, and a query waits until it is complete. After a start, it takes the
+ * closed segments of the log from `IndexFiles`.
  */
 
-import { isRecord } from '../../proto/encoding/type-guards.ts';
 import { isExpected } from '../../proto/errors.ts';
 import type { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { LeaderLossTime } from '../../proto/rpc/rpc.ts';
@@ -15,6 +15,7 @@ import type { HealthEvent } from '../../proto/schema/event.ts';
 import type { PageLimits } from './event-cache.ts';
 import type { EventLog } from './event-log.ts';
 import { IndexColumns, type IndexedEvent } from './index-columns.ts';
+import type { IndexFiles } from './index-files.ts';
 import type { EventSource } from './subscription.ts';
 
 export type IndexSource = Pick<EventSource, 'logId' | 'first' | 'last' | 'read'>;
@@ -33,27 +34,21 @@ const intervalMs = 10_000;
 const addedMax = 1_000;
 /** Takes a few milliseconds. */
 const skippedMax = 100_000;
-/**
- * Minimum length of a period without a leader for it to be listed. Shorter periods cannot hide a failure,
- * because gossip needs longer to detect one.
- */
-const leaderlessMsMin = 10_000;
-/** Maximum number of stored periods without a leader; the oldest are removed first. */
-const leaderlessMax = 1_000;
 
 export class EventIndex {
   readonly #source: IndexSource;
   readonly #clock: SliceClock;
   readonly #eventsMax: number;
+  readonly #files: IndexFiles | undefined;
   #columns = new IndexColumns(1);
   #logId = '';
   /** The event log's first offset when the index last read it. */
   #sourceFirst = 1;
   #last = 0;
-  #leaderless: LeaderLossTime[] = [];
-  #working: Promise<void> | null = null;
+  #working: Promise<boolean> | null = null;
 
-  constructor(source: IndexSource, clock: SliceClock, eventsMax = eventsMaxDefault) {
+  constructor(source: IndexSource, clock: SliceClock, eventsMax = eventsMaxDefault, files?: IndexFiles) {
+    this.#files = files;
     this.#source = source;
     this.#clock = clock;
     this.#eventsMax = eventsMax;
@@ -71,30 +66,44 @@ export class EventIndex {
 
   /** Periods without a leader, oldest first. */
   get leaderLosses(): readonly LeaderLossTime[] {
-    return this.#leaderless;
+    return this.#columns.leaderLosses;
   }
 
   /**
    * Indexes the events up to the end of the log, unless `signal` aborts. Simultaneous calls share the work.
    */
   async catchUp(signal?: AbortSignal): Promise<void> {
-    this.#working ??= this.#readOn(signal).finally(() => {
-      this.#working = null;
-    });
-    return this.#working;
+    // The shared work ends early if the signal of another caller aborts.
+    for (let isComplete = false; !isComplete && !signal?.aborted;) {
+      this.#working ??= this.#readOn(signal).finally(() => {
+        this.#working = null;
+      });
+      isComplete = await this.#working;
+    }
   }
 
   /**
    * Keeps the index up to date in the background until `signal` aborts. `log` is the source of this index.
    */
-  follow(clock: Clock, log: Pick<EventLog, 'onAppend'>, signal: AbortSignal): Promise<void> {
+  follow(clock: Clock, log: Pick<EventLog, 'onAppend' | 'verify'>, signal: AbortSignal): Promise<void> {
     const wakeEarly = (wake: () => void) => {
       const dueOffset = this.#source.last + addedMax;
       return log.onAppend(() => {
-        if (this.#source.last >= dueOffset) wake();
+        // The first run loads the whole index, which can wait while a server starts.
+        if (this.#source.last >= dueOffset && this.#logId !== '') wake();
       });
     };
-    return every({ clock, signal, intervalMs, wakeEarly }, () => this.catchUp(signal));
+    let isVerified = false;
+    return every({ clock, signal, intervalMs, wakeEarly }, async () => {
+      await this.catchUp(signal);
+      await this.#files?.update(({ first, last }) =>
+        this.#logId === this.#source.logId ? this.#columns.part(first, last) : null,
+      );
+      if (isVerified || signal.aborted) return;
+      // Nothing else reads the segments whose index is stored, and other servers may still have what is damaged.
+      isVerified = true;
+      await log.verify();
+    });
   }
 
   /** The stored events that follow `after`; `[]` if they have been trimmed in the meantime. */
@@ -127,7 +136,8 @@ export class EventIndex {
     return stored?.event ?? null;
   }
 
-  async #readOn(signal: AbortSignal | undefined): Promise<void> {
+  /** Returns false if `signal` has aborted. */
+  async #readOn(signal: AbortSignal | undefined): Promise<boolean> {
     const source = this.#source;
     while (!signal?.aborted) {
       // Rebuild the index if the log was replaced, or if older events were fetched from another server.
@@ -135,19 +145,24 @@ export class EventIndex {
       this.#sourceFirst = source.first;
       this.#columns.trim(source.first, this.#eventsMax);
       this.#last = Math.max(this.#last, source.first - 1);
-      if (this.#last >= source.last) return;
+      if (this.#last >= source.last) return true;
+      const part = await this.#files?.read(this.#last + 1);
+      if (part) {
+        this.#last = await runSliced(this.#clock, this.#columns.addPart(part, this.#last + 1));
+        continue;
+      }
       const events = await this.read(this.#last, page);
-      if (events.length === 0 && source.first <= this.#last + 1) return;
+      if (events.length === 0 && source.first <= this.#last + 1) return true;
       await runSliced(
         this.#clock,
         forEachSliced(events, ({ event }) => this.#take(event)),
       );
     }
+    return false;
   }
 
   #begin(): void {
     this.#columns = new IndexColumns(this.#source.first);
-    this.#leaderless = [];
     this.#logId = this.#source.logId;
     this.#last = 0;
   }
@@ -155,13 +170,5 @@ export class EventIndex {
   #take(event: HealthEvent): void {
     this.#columns.add(event);
     this.#last = event.Offset;
-    if (event.Kind === 'leader.elected') this.#noteElection(event);
-  }
-
-  #noteElection({ Evidence, Time }: HealthEvent): void {
-    if (!isRecord(Evidence) || typeof Evidence.LeaderlessSince !== 'string') return;
-    const [fromWallMs, toWallMs] = [Date.parse(Evidence.LeaderlessSince), Date.parse(Time)];
-    if (!(toWallMs - fromWallMs >= leaderlessMsMin)) return;
-    this.#leaderless = [...this.#leaderless, { fromWallMs, toWallMs }].slice(-leaderlessMax);
   }
 }

@@ -16,6 +16,7 @@ import { ExpectedError, isExpected } from '../../proto/errors.ts';
 import { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { Disk } from '../../proto/runtime/host.ts';
 import type { LogCorruption } from '../../proto/runtime/store/disk-errors.ts';
+import type { ClosedSegment } from '../../proto/runtime/store/segment-log.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { type Gap, gapAt, nextOffsetAfterGap } from '../state/fsm/offset-gaps.ts';
 import { DiskPages } from './disk-pages.ts';
@@ -130,6 +131,10 @@ export class EventLog {
    */
   get damage(): readonly LogCorruption[] {
     return this.#ranges.damage;
+  }
+
+  get closedSegments(): ClosedSegment[] {
+    return this.#ranges.closedSegments;
   }
 
   /** The next events to fetch from another server; null when this server has all that retention keeps. */

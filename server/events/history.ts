@@ -12,6 +12,7 @@ import type { AvailabilityState } from '../state/fsm/availability/state.ts';
 import { type HourMark, hourMs } from '../state/fsm/core-state.ts';
 import type { Gap } from '../state/fsm/offset-gaps.ts';
 import { EventIndex, type IndexSource } from './event-index.ts';
+import type { IndexFiles } from './index-files.ts';
 import { type Timeline, timelinesOf } from './timelines.ts';
 
 /** Maximum number of spans in one answer; the oldest are omitted. */
@@ -23,6 +24,7 @@ const unknownStatuses = new Set(['', 'pending', 'unknown']);
 
 export interface HistoryPorts {
   readonly source: IndexSource;
+  readonly files?: IndexFiles;
   readonly clock: Clock;
   now(): Now;
   state(): AvailabilityState & {
@@ -61,7 +63,7 @@ export class History {
 
   constructor(ports: HistoryPorts) {
     this.#ports = ports;
-    this.index = new EventIndex(ports.source, ports.clock);
+    this.index = new EventIndex(ports.source, ports.clock, undefined, ports.files);
   }
 
   /**

@@ -2,6 +2,9 @@
  * Stores the indexed fields of each event compactly in typed arrays. An event takes 28 bytes, and each
  * distinct name is stored only once.
  */
+import { isRecord } from '../../proto/encoding/type-guards.ts';
+import type { LeaderLossTime } from '../../proto/rpc/rpc.ts';
+import type { Work } from '../../proto/runtime/slices/scheduler.ts';
 import type { HealthEvent, ProblemEvidence, Scope } from '../../proto/schema/event.ts';
 import { observedAt } from '../../proto/schema/event-time.ts';
 import { ServiceHosts } from './service-hosts.ts';
@@ -29,7 +32,27 @@ export interface EventGroup {
   readonly events: Iterable<IndexedEvent>;
 }
 
+/** The index of consecutive events, as it is stored. */
+export interface IndexPart {
+  readonly first: number;
+  /** The keys of nodes, subjects and changes. */
+  readonly keys: readonly string[];
+  /** For each event, the positions of its three keys, and the time at which it happened. */
+  readonly rows: readonly number[];
+  /** The latest `Time` in each block. */
+  readonly writtenWallMs: readonly number[];
+  readonly leaderLosses: ReadonlyArray<readonly [offset: number, LeaderLossTime]>;
+}
+
+const rowLength = 4;
 const blockEvents = 4_096;
+/**
+ * Minimum length of a period without a leader for it to be listed. Shorter periods cannot hide a failure,
+ * because gossip needs longer to detect one.
+ */
+const leaderlessMsMin = 10_000;
+/** Maximum number of stored periods without a leader; the oldest are removed first. */
+const leaderlessMax = 1_000;
 
 /**
  * Holds the events of `blockEvents` consecutive offsets. A 0 in `nodes` means that the offset has no event.
@@ -52,19 +75,26 @@ class Block {
 class Dictionary<Value> {
   readonly #ids = new Map<string, number>();
   readonly #values: Array<Value | undefined> = [undefined];
+  readonly #keys = [''];
   readonly #lastOffsets = [0];
   readonly #freeIds: number[] = [];
+  readonly #parse: (key: string) => Value;
+
+  constructor(parse: (key: string) => Value) {
+    this.#parse = parse;
+  }
 
   get size(): number {
     return this.#ids.size;
   }
 
-  use(key: string, value: Value, offset: number): number {
+  use(key: string, offset: number): number {
     let id = this.#ids.get(key);
     if (id === undefined) {
       id = this.#freeIds.pop() ?? this.#values.length;
       this.#ids.set(key, id);
-      this.#values[id] = value;
+      this.#keys[id] = key;
+      this.#values[id] = this.#parse(key);
     }
     this.#lastOffsets[id] = offset;
     return id;
@@ -72,6 +102,10 @@ class Dictionary<Value> {
 
   value(id: number): Value {
     return this.#values[id]!;
+  }
+
+  key(id: number): string {
+    return this.#keys[id]!;
   }
 
   /** Returns the offset of the newest event with this key; 0 if there is none. */
@@ -83,6 +117,7 @@ class Dictionary<Value> {
     this.#ids.forEach((id, key) => {
       if (this.#lastOffsets[id]! >= offset) return;
       this.#ids.delete(key);
+      this.#keys[id] = '';
       this.#values[id] = undefined;
       this.#freeIds.push(id);
     });
@@ -95,9 +130,16 @@ export class IndexColumns {
    * created for offsets that the log has skipped.
    */
   readonly #blocks = new Map<number, Block>();
-  readonly #nodes = new Dictionary<string>();
-  readonly #subjects = new Dictionary<Subject>();
-  readonly #changes = new Dictionary<Change>();
+  readonly #nodes = new Dictionary((name) => name);
+  readonly #subjects = new Dictionary((key): Subject => {
+    const [Service, ServiceName, Check, Scope] = JSON.parse(key);
+    return { Service, ServiceName, Check, Scope: Scope ?? undefined };
+  });
+  readonly #changes = new Dictionary((key): Change => {
+    const [Kind, From, To, isLarger] = JSON.parse(key);
+    return { Kind, From, To, isLarger };
+  });
+  #leaderLosses: IndexPart['leaderLosses'] = [];
   readonly hosts = new ServiceHosts();
   #first: number;
   /** Offset of the newest event with `isLarger`, or 0. */
@@ -117,31 +159,85 @@ export class IndexColumns {
     return this.#nodes.size + this.#subjects.size;
   }
 
+  /** Periods without a leader, oldest first. */
+  get leaderLosses(): LeaderLossTime[] {
+    return this.#leaderLosses.map(([, loss]) => loss);
+  }
+
   /** Adds an event. Events must be added in the order of their offsets. */
   add(event: HealthEvent): void {
     const { Offset, Node, Service, ServiceName, Check, Kind, From, To, Time, Scope } = event;
     const evidence = Kind.startsWith('alert.') ? (event.Evidence as ProblemEvidence | null) : null;
     const isLarger = (evidence?.Affects ?? evidence?.Services) !== undefined;
-    if (isLarger) this.lastLargerOffset = Offset;
-    const number = Math.floor(Offset / blockEvents);
-    if (!this.#blocks.has(number)) this.#blocks.set(number, new Block());
-    const block = this.#blocks.get(number)!;
-    const at = Offset % blockEvents;
-    block.previous[at] = this.#nodes.lastOffset(Node);
-    block.nodes[at] = this.#nodes.use(Node, Node, Offset);
-    const subjectKey = JSON.stringify([Service, ServiceName, Check, Scope]);
-    block.subjects[at] = this.#subjects.use(subjectKey, { Service, ServiceName, Check, Scope }, Offset);
-    block.changes[at] = this.#changes.use(
-      JSON.stringify([Kind, From, To, isLarger]),
-      { Kind, From, To, isLarger },
-      Offset,
-    );
-    const atWallMs = Date.parse(observedAt(event));
+    const subject = JSON.stringify([Service, ServiceName, Check, Scope]);
+    const change = JSON.stringify([Kind, From, To, isLarger]);
+    const writtenWallMs = Date.parse(Time);
+    this.#put(Offset, Node, subject, change, Date.parse(observedAt(event)), writtenWallMs);
+    const since = Kind === 'leader.elected' && isRecord(event.Evidence) && event.Evidence.LeaderlessSince;
+    if (typeof since === 'string' && writtenWallMs - Date.parse(since) >= leaderlessMsMin)
+      this.#addLosses([[Offset, { fromWallMs: Date.parse(since), toWallMs: writtenWallMs }]]);
+  }
+
+  /** Adds the events of a part from the offset `from` on. Returns its last offset. */
+  *addPart({ first, keys, rows, writtenWallMs, leaderLosses }: IndexPart, from: number): Work<number> {
+    const last = first + rows.length / rowLength - 1;
+    for (let offset = from; offset <= last; offset++) {
+      const at = (offset - first) * rowLength;
+      const written = writtenWallMs[Math.floor(offset / blockEvents) - Math.floor(first / blockEvents)]!;
+      this.#put(offset, keys[rows[at]!]!, keys[rows[at + 1]!]!, keys[rows[at + 2]!]!, rows[at + 3]!, written);
+      if (offset % 512 === 0) yield;
+    }
+    this.#addLosses(leaderLosses.filter(([offset]) => offset >= from));
+    return last;
+  }
+
+  /** Returns the index of the events from `from` to `last` that are not trimmed; null if it lacks one, or none is left. */
+  part(from: number, last: number): IndexPart | null {
+    const first = Math.max(from, this.#first);
+    if (first > last || this.kindAt(last) === undefined) return null;
+    const positions = new Map<string, number>();
+    const positionOf = (key: string) => positions.getOrInsert(key, positions.size);
+    const [rows, writtenWallMs]: [number[], number[]] = [[], []];
+    for (let offset = first; offset <= last; offset++) {
+      const [block, at] = [this.#blocks.get(Math.floor(offset / blockEvents)), offset % blockEvents];
+      if (!block?.nodes[at]) return null;
+      if (offset === first || at === 0) writtenWallMs.push(block.writtenWallMsMax);
+      rows.push(
+        positionOf(this.#nodes.key(block.nodes[at])),
+        positionOf(this.#subjects.key(block.subjects[at]!)),
+        positionOf(this.#changes.key(block.changes[at]!)),
+        block.timesWallMs[at]!,
+      );
+    }
+    const leaderLosses = this.#leaderLosses.filter(([offset]) => first <= offset && offset <= last);
+    return { first, keys: [...positions.keys()], rows, writtenWallMs, leaderLosses };
+  }
+
+  #addLosses(losses: IndexPart['leaderLosses']): void {
+    this.#leaderLosses = [...this.#leaderLosses, ...losses].slice(-leaderlessMax);
+  }
+
+  #put(
+    offset: number,
+    node: string,
+    subject: string,
+    change: string,
+    atWallMs: number,
+    writtenWallMs: number,
+  ): void {
+    const block = this.#blocks.getOrInsertComputed(Math.floor(offset / blockEvents), () => new Block());
+    const at = offset % blockEvents;
+    block.previous[at] = this.#nodes.lastOffset(node);
+    block.nodes[at] = this.#nodes.use(node, offset);
+    block.subjects[at] = this.#subjects.use(subject, offset);
+    block.changes[at] = this.#changes.use(change, offset);
     block.timesWallMs[at] = atWallMs;
     block.observedWallMsMin = Math.min(block.observedWallMsMin, atWallMs);
     block.observedWallMsMax = Math.max(block.observedWallMsMax, atWallMs);
+    block.writtenWallMsMax = Math.max(block.writtenWallMsMax, writtenWallMs);
+    const event = this.#event(block, offset);
+    if (event.isLarger) this.lastLargerOffset = offset;
     this.hosts.add(event);
-    block.writtenWallMsMax = Math.max(block.writtenWallMsMax, Date.parse(Time));
   }
 
   /**

@@ -16,7 +16,7 @@ import { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { Clock, Disk } from '../../proto/runtime/host.ts';
 import { type LogCorruption, readError, writeError } from '../../proto/runtime/store/disk-errors.ts';
 import { type LogLocation, listSegments, segmentPath } from '../../proto/runtime/store/segment-files.ts';
-import { SegmentLog } from '../../proto/runtime/store/segment-log.ts';
+import { type ClosedSegment, SegmentLog } from '../../proto/runtime/store/segment-log.ts';
 import { type Gap, nextOffsetAfterGap } from '../state/fsm/offset-gaps.ts';
 import type { PageLimits } from './event-cache.ts';
 import { WriteBehind } from './write-behind.ts';
@@ -110,6 +110,10 @@ export class LogRanges {
   /** Last durable offset. */
   get flushed(): number {
     return this.#ranges.at(-1)!.flushed;
+  }
+
+  get closedSegments(): ClosedSegment[] {
+    return this.#ranges.flatMap((range) => range.closedSegments);
   }
 
   /** Whether the event is on this disk. */

@@ -1,6 +1,8 @@
 /** Remembers which services each host had, and when. A host's events name none, and instances move. */
 import type { HealthEvent } from '../../proto/schema/event.ts';
 
+type HostChange = Pick<HealthEvent, 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'From' | 'Offset'>;
+
 interface Stay {
   readonly instances: Set<string>;
   /** The offsets at which the service came, went, came again, and so on. */
@@ -11,7 +13,7 @@ export class ServiceHosts {
   readonly #stays = new Map<string, Map<string, Stay>>();
 
   /** Events must be added in the order of their offsets. */
-  add({ Kind, Node, Service, ServiceName, From, Offset }: HealthEvent): void {
+  add({ Kind, Node, Service, ServiceName, From, Offset }: HostChange): void {
     // A host loses its instances without an event when it leaves, and registers them again after its return.
     if (Kind === 'node.joined' && From !== 'failed')
       for (const stay of this.#stays.get(Node)?.values() ?? []) {

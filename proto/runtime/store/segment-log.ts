@@ -52,6 +52,14 @@ export interface SegmentLogOptions {
   readonly queueBytesMax?: number;
 }
 
+/** A segment to which nothing is appended any more. */
+export interface ClosedSegment {
+  readonly first: number;
+  readonly last: number;
+  /** The checksum of its last record. Each checksum includes the one before, so this one covers all records. */
+  readonly checksum: number;
+}
+
 interface WaitingGroup extends Group {
   resolve(): void;
   reject(error: ExpectedError): void;
@@ -122,6 +130,16 @@ export class SegmentLog {
   /** Position of the last durable record, or `first - 1` if there is none. */
   get flushed(): number {
     return this.#tail.next - 1;
+  }
+
+  get closedSegments(): ClosedSegment[] {
+    return this.#segments
+      .slice(1)
+      .map((next, at) => ({
+        first: this.#segments[at]!.first,
+        last: next.first - 1,
+        checksum: next.previousChecksum,
+      }));
   }
 
   get damage(): LogCorruption | null {

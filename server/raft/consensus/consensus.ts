@@ -13,6 +13,7 @@ import type { Logger } from '../../../proto/runtime/logger.ts';
 import { writeError } from '../../../proto/runtime/store/disk-errors.ts';
 import { EventLog } from '../../events/event-log.ts';
 import { History } from '../../events/history.ts';
+import { IndexFiles } from '../../events/index-files.ts';
 import type { Now } from '../../state/fsm/availability/read.ts';
 import { checkLevel } from '../../state/fsm/command-level.ts';
 import { type Applied, Fsm } from '../../state/fsm/fsm.ts';
@@ -184,7 +185,8 @@ export class Consensus {
           : null,
     });
     const serverClock = withWallClock(clock, () => raftNode.wallClock.ms);
-    const history = new History({ source: events, clock: serverClock, state: () => fsm.state, now });
+    const files = new IndexFiles(disk, folders.events, events);
+    const history = new History({ source: events, files, clock: serverClock, state: () => fsm.state, now });
     const parts = { identity, fsm, events, storage, snapshots, snapshotter, raftNode, history };
     return new Consensus({ ...parts, indexNotifier, lastLeader, now });
   }

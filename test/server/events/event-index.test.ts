@@ -112,7 +112,8 @@ test('many new events are indexed at once, while they are still in memory', asyn
     return () => void listeners.delete(listener);
   };
   const index = new EventIndex(log, clock);
-  const following = index.follow(virtual, { onAppend }, stopped.signal);
+  const following = index.follow(virtual, { onAppend, verify: async () => {} }, stopped.signal);
+  await index.catchUp();
   const indexedAfter = async (last: number) => {
     log.last = last;
     for (const listener of listeners) listener();
