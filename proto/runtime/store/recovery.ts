@@ -24,6 +24,8 @@ export interface RecoveryVisitor extends ScanVisitor {
    * segment (`Marker.head`).
    */
   head?(head: Uint8Array): void;
+  /** Whether the user of the log needs none of the segments before the one with this head. They are not read. */
+  canBeginAt?(head: Uint8Array): boolean;
 }
 
 export interface RecoveryOptions {
@@ -73,10 +75,11 @@ export async function recover(
   // All records before a broken segment must have been durable, because a segment is created only after
   // everything before it is durable.
   const acknowledged = Math.max(options.acknowledged, broken ? broken.first - 1 : 0);
+  const firstNeeded = markers.findLastIndex(({ head }) => visit.canBeginAt?.(head));
   for (const [at, segment] of segments.entries()) {
     const following = segments[at + 1] ?? null;
-    visit.head?.(markers[at]!.head);
-    if (options.scan === 'last' && following) {
+    if (at >= firstNeeded) visit.head?.(markers[at]!.head);
+    if (at < firstNeeded || (options.scan === 'last' && following)) {
       segment.end = segment.capacity;
       continue;
     }

@@ -9,13 +9,14 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../../proto/raft/raft.ts';
 import type { Clock, Disk } from '../../../proto/runtime/host.ts';
 import { SegmentLog } from '../../../proto/runtime/store/segment-log.ts';
-import type { IndexedMembership } from '../core/membership.ts';
+import { type IndexedMembership, memberIds } from '../core/membership.ts';
 import type { LogView, Write } from '../core/ready.ts';
 import {
   encodeHead,
   entryRecord,
   hardStateRecord,
   parseEntry,
+  parseHead,
   type RaftRecord,
   recordType,
   resetRecord,
@@ -93,7 +94,9 @@ export class RaftLogStore implements LogView {
     ids: RaftIds,
     options: RaftLogStoreOptions,
   ): Promise<RaftLogStore> {
-    const { segmentBytes, clock } = options;
+    const { segmentBytes, clock, snapshot } = options;
+    // Only other servers need the entries that a snapshot covers.
+    const isAlone = snapshot !== null && memberIds(snapshot.membership).length === 1;
     const stored = new LogReplay();
     let salvagedTo: number | null = null;
     const log = await SegmentLog.open(
@@ -101,6 +104,7 @@ export class RaftLogStore implements LogView {
       folder,
       { owner: { node: ids.nodeId, cluster: ids.clusterId }, segmentBytes, clock },
       {
+        canBeginAt: (head) => isAlone && (parseHead(head)?.lastIndex ?? Infinity) < snapshot.index,
         head: (head) => stored.begin(head),
         record: (record) => stored.apply({ ...record, body: Buffer.from(record.body) }),
         salvaged: (record) => {

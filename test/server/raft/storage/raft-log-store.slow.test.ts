@@ -202,7 +202,7 @@ describe('snapshots', () => {
       ]);
     }
     const bytes = disk.bytes();
-    const meta = snapshotAt(300, 3);
+    const meta = { ...snapshotAt(300, 3), membership: { ...membership, learners: ['node-2'] } };
     await storage.compactTo(meta);
     expect([storage.firstIndex(), storage.lastIndex()]).toEqual([251, 400]);
     expect([storage.term(249), storage.term(250), storage.term(251)]).toEqual([undefined, 3, 3]);
@@ -216,6 +216,17 @@ describe('snapshots', () => {
     expect(again.firstIndex()).toBeLessThanOrEqual(251);
     expect(again.hardState).toEqual({ term: 9, vote: 'node-1', commit: 400 });
     expect(again.slice(260, 262, 1000)?.map((e) => e.index)).toEqual([260, 261]);
+    await again.close();
+
+    // The only server does not read the segments that its snapshot covers, wherever that snapshot ends.
+    for (let index = 251; index <= 400; index++) {
+      const snapshot = snapshotAt(index, again.term(index)!);
+      const alone = await open(disk, { ...options, snapshot });
+      expect([alone.damage, alone.hardState]).toEqual([null, again.hardState]);
+      expect(alone.slice(index, 401, Infinity)).toEqual(again.slice(index, 401, Infinity));
+      expect(alone.firstIndex()).toBeGreaterThan(index - 50);
+      await alone.close();
+    }
   });
 
   test('the disk usage stays limited when snapshots are taken', async () => {
