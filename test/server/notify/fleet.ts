@@ -153,9 +153,15 @@ export class Fleet {
     this.setTarget(name, 'passing');
   }
 
-  setTarget(target: string, status: Status | 'stale', output = '', hasAnswered?: boolean): void {
+  setTarget(
+    target: string,
+    status: Status | 'stale',
+    output = '',
+    hasAnswered?: boolean,
+    check = 'port',
+  ): void {
     const { revision } = this.#state.applied.targets.get(target)!;
-    const updates = [{ target, revision, check: 'port', status, output, hasAnswered, evidence: null }];
+    const updates = [{ target, revision, check, status, output, hasAnswered, evidence: null }];
     this.#write({ kind: 'targets.results', updates });
   }
 

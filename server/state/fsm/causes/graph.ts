@@ -31,7 +31,7 @@ export interface RootOptions extends Omit<Walk, 'state'> {
   /** The failures of a node for which this returns false count as having no parents. */
   isFollowed?(node: string): boolean;
   /** A failure for which this returns true is no parent of `child`. */
-  isIgnored?(failure: Failure, child: Failure): boolean;
+  isIgnored?(failure: Failure, child: Failure, kind: ParentKind): boolean;
   /** Whether a failure is silenced or in maintenance. */
   isPlanned?(failure: Failure): boolean;
 }
@@ -57,7 +57,7 @@ export function rootOf(state: CauseState, failure: Failure, options: RootOptions
         parentsByNode.set(child.node, (parentsByNode.get(child.node) ?? 0) + 1);
         const all = kind.failuresOf?.(walk, dependency, child, canBeNotified) ?? [{ node, check: '' }];
         const roots = all
-          .filter((each) => !isIgnored?.(each, child))
+          .filter((each) => !isIgnored?.(each, child, kind))
           .map((each) => ({ ...each, kind, dependency }));
         if (roots.length > 0) found.push(roots);
       }

@@ -34,7 +34,8 @@ import type { State } from '../state.ts';
 import { type Root, rootOf, waitOf } from './graph.ts';
 import { serversLink } from './link.ts';
 import { stoppedHostOf } from './member.ts';
-import { beforeParentMs, type Failure } from './parent-kind.ts';
+import { beforeParentMs, type Failure, type ParentKind } from './parent-kind.ts';
+import { firstStaleOf, isCutOffWithAgents, isUnchecked, reporter } from './reporter.ts';
 import { failedWallMsOf, hasOutlived } from './same-failure.ts';
 
 /**
@@ -109,7 +110,23 @@ export function holdingRootOf(
     isPastMaintenanceLimit(failure) ||
     isPingOfReboot(failure) ||
     isOlder(failure, child);
-  const root = rootOf(state, start, { inputs, isIgnored, isPlanned });
+  const options = { inputs, isIgnored, isPlanned };
+  let root = rootOf(state, start, options);
+  if (
+    isUnchecked(state, start) &&
+    (root === null || !(isPlanned(root) || isCutOffWithAgents(state, start)))
+  ) {
+    // No message about its hosts names this target, so it gets its own, and only one for all its checks.
+    const isIgnoredOrAgent = (failure: Failure, child: Failure, kind: ParentKind) =>
+      isIgnored(failure, child) || (kind.cutsOff === true && isUnchecked(state, child));
+    const ownRootOf = (failure: Failure) =>
+      rootOf(state, failure, { ...options, isIgnored: isIgnoredOrAgent });
+    const first = firstStaleOf(state, start.node)!;
+    inputs?.nodes.add(start.node);
+    root = ownRootOf(start);
+    if (root === null && first.check !== start.check && !isPlanned(first) && ownRootOf(first) === null)
+      root = { ...first, kind: reporter, dependency: { ...first, service: '' } };
+  }
   // A parent that has noticed its root late must not lead to a root that the subject has outlived.
   if (root === null || isOlder(root, start)) return null;
   const words = root.kind.describe?.(state, root);

@@ -4,8 +4,8 @@
  */
 import { isRemoteHost, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { nodeFailures } from './declared.ts';
-import { answeringHosts, checksOf, targetsOf } from './link.ts';
-import { type CauseState, onNode, type ParentKind, readNode } from './parent-kind.ts';
+import { answeringHosts, checksOf, linksOf, serversLink, targetsOf } from './link.ts';
+import { byStart, type CauseState, type Failure, onNode, type ParentKind, readNode } from './parent-kind.ts';
 
 export const reporter: ParentKind = {
   parents(walk, { node, check }) {
@@ -20,7 +20,7 @@ export const reporter: ParentKind = {
   },
   failuresOf: (walk, { node }) => nodeFailures(walk, node),
   children({ state }, { node, check }) {
-    if (check !== '') return [];
+    if (check !== '') return isUnchecked(state, { node, check }) ? checksOf(state, node) : [];
     const isOfSite = isSite(state.catalog.node(node));
     const reporters = [node, ...answeringHosts(state, node).map(({ name }) => name)];
     const jobs = reporters.flatMap((name) => jobsOf(state, name));
@@ -44,6 +44,33 @@ export function reportingNodeOf({ catalog, cronRuns }: CauseState, job: string):
   if (isRemoteHost(host)) return host;
   const site = catalog.node(catalog.node(job)?.meta?.site ?? '');
   return isSite(site) ? site : undefined;
+}
+
+/** Whether this is a stale check of a target that has no running agent. */
+export function isUnchecked({ catalog, targetAgents }: CauseState, { node, check }: Failure): boolean {
+  return (
+    catalog.node(node)?.appliedAs === 'targets' &&
+    catalog.check(node, check)?.status === 'stale' &&
+    (targetAgents.get(node) ?? []).every((agent) => catalog.node(agent)?.state !== 'alive')
+  );
+}
+
+/**
+ * Whether the message about the failed agents of a stale target stands for that target. So it does for a remote
+ * host, a site or the servers' link, whose targets are known to be cut off when it fails. For any other host,
+ * that shows only after its message, when no agent has taken over.
+ */
+export function isCutOffWithAgents(state: CauseState, stale: Failure): boolean {
+  const links = linksOf({ state }, stale);
+  return links.length === 1 || links.includes(serversLink) || onlyAgentOf(state, stale.node) !== undefined;
+}
+
+/** Returns the check of a target that became stale first. */
+export function firstStaleOf(state: CauseState, node: string): Failure | undefined {
+  const stale = state.catalog
+    .checksOf(node)
+    .flatMap(({ id, status }) => (status === 'stale' ? { node, check: id } : []));
+  return stale.sort(byStart(state, 'oldest'))[0];
 }
 
 /** Whether a cron job is critical only because a report is missing, and not because it has reported a failure. */
