@@ -44,6 +44,11 @@ export class NotifiedProblems {
       .flatMap(({ nodes }) => [...nodes]);
   }
 
+  /** The receivers that know the node as failing. */
+  receiversOf(node: string): string[] {
+    return [...this.#open.values()].flatMap(({ first, nodes }) => (nodes.has(node) ? first.receiver : []));
+  }
+
   /** Takes each key once. */
   receive(notification: Notification): void {
     const { receiver, incident, kind, alerts } = notification;

@@ -198,7 +198,7 @@ class Judge {
     if (nowS - sinceS >= toldWithinS)
       this.#missed.set(`${thing.name} from ${fromS} to ${toS} s for ${receiver}`, {
         receiver,
-        roots,
+        roots: [...roots, ...this.#truth.recentRootsOf(roots[0]!)],
         sinceS,
       });
     const isNamed = ({ atS, name, text }: Told) =>

@@ -137,6 +137,14 @@ export class Truth {
     return [...found];
   }
 
+  /** The roots that the failure had until a moment ago. It has not lasted long enough without them to be due. */
+  recentRootsOf(failure: Failure): Failure[] {
+    const hasJustEnded = ({ toS }: Failure) => toS <= this.nowS && this.nowS < toS + toldWithinS;
+    return this.#failures
+      .filter((other) => hasJustEnded(other) && other.thing !== failure.thing)
+      .filter((other) => new Truth(this.#history, other.toS - 1).withRoots(failure).includes(other));
+  }
+
   /** Whether the documents allow that nobody is told of the failure now. */
   isExcused(failure: Failure): boolean {
     const { thing, how, loop, fromS } = failure;

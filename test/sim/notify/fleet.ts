@@ -27,8 +27,8 @@ export class Fleet {
   readonly #checker: NotifiedProblems;
   readonly #write: (body: CommandBody, text: string) => Promise<void>;
   #state: AppliedState = { failing: new Map(), isSilenced: false };
-  /** Outputs of the problems that nothing can suppress. */
-  #required: string[] = [];
+  /** The problems that nothing can suppress, with the receivers that had not got the recovery before each. */
+  #required: Array<{ output: string; stillKnownTo: readonly string[] }> = [];
   #count = 0;
 
   /** `write` resolves when the command is committed. */
@@ -61,7 +61,8 @@ export class Fleet {
     const output = `failure ${this.#count}`;
     const reason = this.#reasonOf(node);
     if (reason !== null) this.#checker.forbid(output, reason);
-    if (node.startsWith('web')) this.#required.push(output);
+    if (node.startsWith('web'))
+      this.#required.push({ output, stillKnownTo: this.#checker.receiversOf(node) });
     this.#state.failing.set(node, output);
     await this.#set(node, 'critical', output);
   }
@@ -93,8 +94,12 @@ export class Fleet {
       (node) => this.#reasonOf(node) === null && ![...known, ...flapping].includes(node),
     );
     if (unknown !== undefined) return `${receiver} lacks the failure of ${unknown}`;
-    const lost = this.#required.find((output) => getsEach && !this.#checker.wasNotified(receiver, output));
-    return lost === undefined ? '' : `${receiver} lacks ${lost}`;
+    // A recovery that is over before the leader has seen it is not sent, so the earlier message still holds.
+    const lost = this.#required.find(
+      ({ output, stillKnownTo }) =>
+        getsEach && !stillKnownTo.includes(receiver) && !this.#checker.wasNotified(receiver, output),
+    );
+    return lost === undefined ? '' : `${receiver} lacks ${lost.output}`;
   }
 
   #reasonOf(node: string): Reason | null {

@@ -11,6 +11,9 @@ export const selections = [
   { receiver: 'of-pattern', match: { node: '*-2' }, filter: { expression: 'Node matches "-2$"' } },
 ];
 
+/** A message waits this long for the other hosts of a site. It then also covers a second failure of its host. */
+const collectsMs = 10_000;
+
 /** Returns the first failure of which the two have heard a different number of beginnings or ends, or ''. */
 export function subscribersDifference({ events, messages }: Observer): string {
   // All receivers get the other warnings of the servers, which stand for no host.
@@ -24,11 +27,24 @@ export function subscribersDifference({ events, messages }: Observer): string {
     const heard = events
       .flatMap((event) => view(event) ?? [])
       // These receivers do not read the name of a server.
-      .map(({ Kind, Node, Check }) => `${Kind} ${Check === '_server_remote' ? 'rollcall' : Node}/${Check}`);
+      .map(({ Kind, Node, Check, Time }) => ({
+        kind: Kind,
+        name: `${Check === '_server_remote' ? 'rollcall' : Node}/${Check}`,
+        atMs: Date.parse(Time),
+      }));
+    const steps = heard.map(({ kind, name }) => `${kind} ${name}`);
     const told = stepsOf(messages.filter((message) => message.receiver === receiver));
-    for (const step of new Set([...heard, ...told].filter(isCompared))) {
-      const [got, sent] = [heard, told].map((steps) => steps.filter((each) => each === step).length);
-      if (got !== sent) return `${step}: the subscriber ${receiver} has ${got}, and the receiver ${sent}`;
+    for (const step of new Set([...steps, ...told].filter(isCompared))) {
+      const [got = 0, sent = 0] = [steps, told].map((all) => all.filter((each) => each === step).length);
+      // Each failure that shares a message has one beginning less, and its predecessor one end less.
+      const beginnings = heard.filter(
+        ({ kind, name }) => kind === 'alert.opened' && step.endsWith(` ${name}`),
+      );
+      const shared = beginnings.filter(
+        ({ atMs }, at) => at > 0 && atMs - beginnings[at - 1]!.atMs <= collectsMs,
+      );
+      if (sent > got || sent < got - shared.length)
+        return `${step}: the subscriber ${receiver} has ${got}, and the receiver ${sent}`;
     }
   }
   return '';
