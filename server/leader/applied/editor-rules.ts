@@ -6,11 +6,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { editorAddressText, referencesIn } from '../../../proto/schema/applied-rights.ts';
 import { needsAllowSilence, withoutAllowSilence } from '../../../proto/schema/definitions/allow-silence.ts';
-import {
-  type AppliedDefinitions,
-  type DefinitionKind,
-  parseAppliedDefinition,
-  type Target,
+import type {
+  AppliedDefinitions,
+  DefinitionKind,
+  Target,
 } from '../../../proto/schema/definitions/applied.ts';
 import { ownAddressIn } from '../../../proto/schema/definitions/own-address.ts';
 import {
@@ -20,7 +19,7 @@ import {
 } from '../../../proto/schema/definitions/problem.ts';
 import type { CheckSpec } from '../../../proto/schema/definitions.ts';
 import type { AppliedRow, EditorMarks } from '../../state/fsm/applied/state.ts';
-import { parsedOrNull, restricted, withExemptionOf } from '../../state/fsm/parsed-rows.ts';
+import { parsedOrNull, parseUnlessStored, restricted, withExemptionOf } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
 import { hostToAdd } from './local-targets.ts';
@@ -72,10 +71,11 @@ export function parseSubmitted<Kind extends DefinitionKind>(
 ): ParsedDefinition<Submitted<Kind>> {
   const isFleetCheck = kind === 'fleet_checks';
   const name = (isFleetCheck ? entryOf(given, 'id')[1] : undefined) ?? entryOf(given, 'name')[1];
-  const stored = valueIn(typeof name === 'string' ? state.applied[kind].get(name) : undefined);
+  const row = typeof name === 'string' ? state.applied[kind].get(name) : undefined;
+  const stored = valueIn(row);
   const { value: written, errors } = keepSecrets(given, stored, editor !== null, isFleetCheck, isReview);
   if (errors.length > 0) return { ok: false, errors };
-  const parsed = parseAppliedDefinition(kind, written);
+  const parsed = parseUnlessStored(kind, written, row);
   if (!parsed.ok) return parsed;
   const zoning = timezone === undefined ? null : { state, owner: `${kind} ${name}`, clusterZone: timezone };
   const zoned: Zoned<unknown> = zoning ? definitionWithZones(written, stored, zoning) : { value: written };
@@ -84,7 +84,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   const clusterZone = zoned.follows ? timezone : undefined;
   // Only what is written can be refused, so the warnings are those of `parsed`.
   const isSame = !zoned.follows && isDeepStrictEqual(value, written);
-  const toStore = isSame ? parsed : parseAppliedDefinition(kind, value, clusterZone);
+  const toStore = isSame ? parsed : parseUnlessStored(kind, value, row, clusterZone);
   if (!toStore.ok) return toStore;
   const { definition } = toStore;
   const addedHost = kind === 'targets' && hostToAdd(state, definition as Target, value, through);
@@ -102,7 +102,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   const isUnchanged =
     isComparable &&
     (before.isFromPage === true) === isForPage &&
-    isDeepStrictEqual(compared(valueIn(before)), compared(value));
+    isDeepStrictEqual(compared(before === row ? stored : valueIn(before)), compared(value));
   if (editor !== null && !isUnchanged) {
     const refused = findForbidden(value, definition);
     const reason = before && whyProtected(before, 'address' in definition ? definition.address : '');

@@ -4,6 +4,7 @@ import {
   parseAppliedDefinition,
   type Target,
 } from '../../../proto/schema/definitions/applied.ts';
+import type { ParsedDefinition } from '../../../proto/schema/definitions/problem.ts';
 
 export interface SourceRow {
   readonly source: string;
@@ -12,7 +13,35 @@ export interface SourceRow {
   readonly predatesSecrecy?: true;
 }
 
-const parsedRows = new WeakMap<SourceRow, unknown>();
+interface Parsed<Kind extends DefinitionKind> {
+  /** What the source says. */
+  readonly result: ParsedDefinition<AppliedDefinitions[Kind]>;
+  /** The same with the marks of the row. */
+  readonly definition: AppliedDefinitions[Kind] | null;
+}
+
+const parsedRows = new WeakMap<SourceRow, Parsed<DefinitionKind>>();
+
+function parsedOf<Kind extends DefinitionKind>(kind: Kind, row: SourceRow): Parsed<Kind> {
+  return parsedRows.getOrInsertComputed(row, () => {
+    const result = parseAppliedDefinition(kind, JSON.parse(row.source), row.clusterZone);
+    const isRestricted = kind === 'targets' && row.isRestricted;
+    const definition = result.ok ? withExemptionOf(row, result.definition) : null;
+    return { result, definition: definition && isRestricted ? restricted(definition as Target) : definition };
+  }) as Parsed<Kind>;
+}
+
+/** Like `parseAppliedDefinition`. Most of what `rollcall apply` submits is stored as it is, and so is parsed already. */
+export function parseUnlessStored<Kind extends DefinitionKind>(
+  kind: Kind,
+  value: unknown,
+  stored: SourceRow | undefined,
+  clusterZone?: string,
+): ParsedDefinition<AppliedDefinitions[Kind]> {
+  return stored !== undefined && stored.clusterZone === clusterZone && stored.source === JSON.stringify(value)
+    ? parsedOf(kind, stored).result
+    : parseAppliedDefinition(kind, value, clusterZone);
+}
 
 /**
  * Returns the parsed definition, or null if this server cannot parse what another server has accepted, for
@@ -22,13 +51,7 @@ export function parsedOrNull<Kind extends DefinitionKind>(
   kind: Kind,
   row: SourceRow,
 ): AppliedDefinitions[Kind] | null {
-  if (!parsedRows.has(row)) {
-    const parsed = parseAppliedDefinition(kind, JSON.parse(row.source), row.clusterZone);
-    const isRestricted = kind === 'targets' && row.isRestricted;
-    const definition = parsed.ok ? withExemptionOf(row, parsed.definition) : null;
-    parsedRows.set(row, definition && isRestricted ? restricted(definition as Target) : definition);
-  }
-  return parsedRows.get(row) as AppliedDefinitions[Kind] | null;
+  return parsedOf(kind, row).definition;
 }
 
 /** Marks the definition of a row that remote hosts have run since before the upgrade. */
