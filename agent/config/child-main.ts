@@ -9,6 +9,8 @@ import { type LoadRequest, loadConfig } from './load.ts';
 import type { ChildResult } from './load-in-child.ts';
 
 void buffer(process.stdin).then(async (input) => {
-  const { config, problems } = await loadConfig(deserialize(input) as LoadRequest);
-  process.stdout.write(serialize({ version: programVersion, config, problems } satisfies ChildResult));
+  const { config, problems, inputs } = await loadConfig(deserialize(input) as LoadRequest);
+  process.stdout.write(
+    serialize({ version: programVersion, config, problems, inputs } satisfies ChildResult),
+  );
 });

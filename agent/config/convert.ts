@@ -18,6 +18,7 @@ import { Unconvertible } from './kuma/values.ts';
 import { readTree } from './load.ts';
 import { type Problem, Problems } from './problems.ts';
 import { type ConfigFile, readConfigFiles } from './sources/files.ts';
+import { consulPathsOf } from './sources/parse.ts';
 import { placeOfSource, type SourceObject, toPlain } from './sources/source-tree.ts';
 import { toYaml } from './yaml-text.ts';
 
@@ -95,7 +96,7 @@ function nameConflict(previous: ConfigFile, name: string): string | null {
 function convert(file: ConfigFile, problems: Problems): string | undefined {
   const tree = readTree(file, problems);
   if (tree === undefined || /\.ya?ml$/.test(file.path)) return tree && file.text;
-  return yamlOf(withConsulKeys(tree, [file]));
+  return yamlOf(withConsulKeys(tree, consulPathsOf([file])));
 }
 
 /** Formats a result of `readTree` as YAML. */

@@ -13,7 +13,7 @@ import { deepFreeze } from './deep-freeze.ts';
 import type { LoadRequest, LoadResult } from './load.ts';
 
 /** The part of the configuration loader's result that the agent uses. */
-export type LoadedConfig = Pick<LoadResult, 'config' | 'problems'>;
+export type LoadedConfig = Pick<LoadResult, 'config' | 'problems' | 'inputs'>;
 
 /** Output of the child process. */
 export interface ChildResult extends LoadedConfig {
@@ -44,8 +44,23 @@ export async function loadConfigInChild(
   const answer = program === null ? undefined : await ask(program, request);
   if (answer !== undefined) return checked(answer);
   const { loadConfig } = await loadSafely(() => import('./load.ts'));
-  const { config, problems } = await loadConfig(request);
-  return { config, problems };
+  const { config, problems, inputs } = await loadConfig(request);
+  return { config, problems, inputs };
+}
+
+/** Returns a function that loads the configuration of `request`, unless nothing has changed since its last call. */
+export function configLoaderOf(request: LoadRequest): (more: Partial<LoadRequest>) => Promise<LoadedConfig> {
+  let last: LoadedConfig | undefined;
+  return async (more) => {
+    // A start tolerates what a reload refuses, and `files` stand in for those on disk.
+    if (last?.config?.refusals.length === 0 && more.files === undefined) {
+      const before = last;
+      const { isUnchanged } = await loadSafely(() => import('./reload/inputs.ts'));
+      if (await isUnchanged(request.paths, before.inputs)) return before;
+    }
+    last = await loadConfigInChild({ ...request, ...more });
+    return last;
+  };
 }
 
 function checked({ version, ...loaded }: ChildResult): LoadedConfig {

@@ -7,7 +7,6 @@ import { prefixOf } from '../../checks/host/image.ts';
 import { type HostNetwork, hostNetwork } from './address/host-network.ts';
 import type { AgentConfig } from './agent-config.ts';
 import { defaultLayer, devLayer } from './defaults.ts';
-import { withConsulKeys } from './definitions/consul-checks.ts';
 import { type Definitions, readDefinitions } from './definitions/definitions.ts';
 import { expandDefinitions } from './definitions/expand.ts';
 import { isPackagedChecksFile } from './definitions/packaged-checks.ts';
@@ -15,6 +14,7 @@ import { isInCheck } from './definitions/unreadable-secrets.ts';
 import { hostRootIn, hostRootLayers, readPackagedChecks, withNameOfHost } from './host-root.ts';
 import { formatProblem, type Problem, Problems } from './problems.ts';
 import { hashesOf } from './reload/changed-files.ts';
+import { type Inputs, inputsOf, readFiles } from './reload/inputs.ts';
 import { isRemoteAgent, remoteLayer } from './remote-rules.ts';
 import { reportReplacedMeta } from './replaced-meta.ts';
 import { resolveConfig } from './resolve.ts';
@@ -27,14 +27,13 @@ import { resolveAddressTemplates } from './sources/address-templates.ts';
 import { normalized } from './sources/consul-spelling.ts';
 import { withoutEmptySettings } from './sources/empty-settings.ts';
 import { resolveRefs } from './sources/env-and-file-refs.ts';
-import { type ConfigFile, type ReadText, readConfigFiles, readText } from './sources/files.ts';
+import { type ConfigFile, type ReadText, readText } from './sources/files.ts';
 import { type AgentFlags, flagLayer } from './sources/flags.ts';
 import { describeForeignFile, isForeignText } from './sources/foreign-file.ts';
 import { reportForeignVariables } from './sources/foreign-variables.ts';
 import { type HostFacts, thisHost } from './sources/host-addresses.ts';
 import { mergeLayers } from './sources/merge.ts';
-import { parseFile } from './sources/parse.ts';
-import { reportSkippedFiles } from './sources/skipped-files.ts';
+import { consulPathsOf, parseFile } from './sources/parse.ts';
 import { map, type SourceObject } from './sources/source-tree.ts';
 import { validateSettings } from './validate.ts';
 
@@ -78,6 +77,9 @@ export interface LoadResult {
   readonly tree: SourceObject;
   /** Files that were read. */
   readonly files: readonly string[];
+  /** Those of them that have one of Consul's formats. */
+  readonly consulPaths: ReadonlySet<string>;
+  readonly inputs: Inputs;
 }
 
 export async function loadConfig(
@@ -88,18 +90,26 @@ export async function loadConfig(
   const problems = new Problems({ isStarting: request.isStarting === true });
   const dev = request.flags.dev === true;
 
-  const files = request.files ?? (await readConfigFiles(request.paths, problems));
-  await reportSkippedFiles(request.paths, files, problems);
+  const reading = await readFiles(request.paths, request.files);
+  const { files } = reading;
+  problems.addAll(reading.findings);
   const readable = !problems.failed;
   const parsed = files.flatMap((file) => readTree(file, problems) ?? []).map(withoutEmptySettings);
   for (const file of parsed) reportForeignVariables(file, problems);
   // Report missing settings only if all files could be read, because a setting that seems to be missing may
   // be in an unreadable file.
   const complete = request.partial !== true && readable && parsed.length === files.length;
+  const referenced = new Map<string, string | null>();
+  const readReferenced: ReadText = async (path) => {
+    referenced.set(path, null);
+    const text = await (host.read ?? readText)(path);
+    referenced.set(path, text);
+    return text;
+  };
   const secretFiles = new Set<string>();
   const read: ReadText = (path) => {
     secretFiles.add(path);
-    return (host.read ?? readText)(path);
+    return readReferenced(path);
   };
   const references = { env: host.env, read, complete };
   const filled = await Promise.all(
@@ -109,7 +119,7 @@ export async function loadConfig(
       return resolveRefs(
         file,
         isSetting,
-        isEnrollment ? { ...references, read: host.read } : references,
+        isEnrollment ? { ...references, read: readReferenced } : references,
         problems,
       );
     }),
@@ -133,12 +143,17 @@ export async function loadConfig(
   reportConsulKeys(mergeLayers(given.map(consulPart)), problems);
 
   const expanded = await resolveRefs(
-    withConsulKeys(expandDefinitions(merged, problems), files),
+    expandDefinitions(merged, problems),
     (key) => !isSetting(key) && key !== 'templates',
     { ...references, mayLackFile: request.isStarting ? isInCheck : undefined },
     problems,
   );
-  const definitions = readDefinitions(expanded, { complete, packagedFile: packaged?.path }, problems);
+  const consulPaths = consulPathsOf(files);
+  const definitions = readDefinitions(
+    expanded,
+    { complete, packagedFile: packaged?.path, consulPaths },
+    problems,
+  );
   const { folder } = host;
   // Choose no address for a partial configuration, which may be meant for another host.
   const advertised = complete
@@ -163,6 +178,8 @@ export async function loadConfig(
     problems: sorted,
     tree,
     files: files.map((file) => file.path),
+    consulPaths,
+    inputs: await inputsOf(reading, referenced, host),
   };
 }
 

@@ -2,10 +2,17 @@
  * The defaults in which Consul differs from rollcall. Consul's users and libraries rely on them, so a check from
  * an HCL or JSON file of an agent, or from Consul's HTTP API, gets them as explicit settings.
  */
-import type { CheckDefinition } from './definitions.ts';
+import type { CheckSpec } from './definitions/check-types.ts';
+
+/** The parts of a `CheckDefinition` on which its meaning depends. */
+interface Check {
+  readonly spec: CheckSpec;
+  readonly serviceId: string;
+  readonly affectsDiscovery?: boolean;
+}
 
 /** Returns the keys that give a check Consul's meaning. A key that the check sets itself wins. */
-export function consulKeysFor({ spec, serviceId, affectsDiscovery = true }: CheckDefinition): {
+export function consulKeysFor({ spec, serviceId, affectsDiscovery = true }: Check): {
   warning_exit_codes?: number[];
   allow_incomplete_body?: true;
   trust_redirects?: true;
@@ -28,10 +35,10 @@ export function consulKeysFor({ spec, serviceId, affectsDiscovery = true }: Chec
 }
 
 /**
- * Adds these keys to a parsed check of the HTTP API, which may have been saved without them. Parsing has already
- * given it the values of the other two keys.
+ * Adds these keys to a parsed check. A check of the HTTP API may have been saved without them. The other keys
+ * only lift a refusal, or name what parsing has already given the check.
  */
-export function withConsulMeaning(definition: CheckDefinition): CheckDefinition {
+export function withConsulMeaning<Definition extends Check>(definition: Definition): Definition {
   const keys = consulKeysFor(definition);
   const added = {
     ...(keys.warning_exit_codes && { warningExitCodes: keys.warning_exit_codes }),

@@ -2,7 +2,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { AgentConfig } from '../../config/agent-config.ts';
 import type { LoadRequest } from '../../config/load.ts';
-import { loadConfigInChild } from '../../config/load-in-child.ts';
+import { configLoaderOf, type LoadedConfig, loadConfigInChild } from '../../config/load-in-child.ts';
 import { formatProblem } from '../../config/problems.ts';
 import type { AgentFlags } from '../../config/sources/flags.ts';
 import { collect, wholeNumber } from '../common-options.ts';
@@ -32,19 +32,16 @@ export function command(io: Io): Command {
       const hasTokenFile = enrollTokenFile !== undefined;
       const request = init || hasTokenFile ? await setUpInChild(setup) : setup.request;
       // The agent's code is loaded while a child process reads the configuration.
+      const load = configLoaderOf(request);
       const [config, { runAgent }] = await Promise.all([
-        loadOrExit({ ...request, isStarting: true }, io),
+        load({ isStarting: true }).then((loaded) => configOrExit(loaded, io)),
         import('../../run/daemon/run-agent.ts'),
       ]);
       requireNoOwnConfig(config);
       // A removed server needs an operator, because its copy of the cluster's data is outdated.
       const enrollAgain =
         hasTokenFile && !config.server ? () => setUpInChild({ ...setup, isRemoved: true }) : undefined;
-      const { exitCode, reason } = await runAgent(
-        config,
-        (more) => loadConfigInChild({ ...request, ...more }),
-        enrollAgain,
-      );
+      const { exitCode, reason } = await runAgent(config, load, enrollAgain);
       if (exitCode !== 0) throw new Exit(exitCode, reason);
     });
 }
@@ -89,7 +86,10 @@ export function requestOf(options: Options): LoadRequest {
 
 /** Loads the configuration, and prints its errors and warnings. Throws `Exit` if there is an error. */
 export async function loadOrExit(request: LoadRequest, io: Io): Promise<AgentConfig> {
-  const result = await loadConfigInChild(request);
+  return configOrExit(await loadConfigInChild(request), io);
+}
+
+async function configOrExit(result: LoadedConfig, io: Io): Promise<AgentConfig> {
   for (const problem of result.problems)
     await io.printError(`${stripControlChars(formatProblem(problem))}\n`);
   if (result.config !== null) return result.config;

@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { messageOf } from '../../../proto/errors.ts';
 import { isLoopback } from '../../../proto/parse/address.ts';
 import { type ConvertedFile, convertFiles } from '../../config/convert.ts';
+import { withConsulKeys } from '../../config/definitions/consul-checks.ts';
 import { explain } from '../../config/explain.ts';
 import { loadConfig } from '../../config/load.ts';
 import { formatProblem, type Problem } from '../../config/problems.ts';
@@ -24,8 +25,8 @@ export function command(io: Io): Command {
   withFormat(withAgentFlags(config.command('explain')))
     .description('Print the effective value of each configuration key and the file and line that set it.')
     .action(async ({ format, ...flags }: Options) => {
-      const { problems, tree } = await loadConfig(requestOf(flags));
-      const rows = explain(tree);
+      const { problems, tree, consulPaths } = await loadConfig(requestOf(flags));
+      const rows = explain(withConsulKeys(tree, consulPaths));
       if (format === 'json')
         await printJson(
           io,

@@ -8,6 +8,7 @@ import { loadConfig, readTree } from '../../config/load.ts';
 import { Problems } from '../../config/problems.ts';
 import { readConfigFiles } from '../../config/sources/files.ts';
 import { mergeLayers } from '../../config/sources/merge.ts';
+import { consulPathsOf } from '../../config/sources/parse.ts';
 import { fromPlain, map, placeOfSource, type SourceObject } from '../../config/sources/source-tree.ts';
 import { reportProblems } from '../commands/config.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
@@ -45,7 +46,7 @@ export async function copyConfig(path: string, configDir: string, io: Io): Promi
   const kept = copied(mergeLayers([map([], placeOfSource(path)), ...trees]), '');
   // `init` and `enroll` turn access control on only after they have validated a default token.
   const enabled = fromPlain(kept.entries.has('acl') ? { acl: { enabled: true } } : {}, kept.at);
-  const extra = mergeLayers([withConsulKeys(kept, files), enabled as SourceObject]);
+  const extra = mergeLayers([withConsulKeys(kept, consulPathsOf(files)), enabled as SourceObject]);
   await reportProblems((await loadConfig({ paths: [], flags: {}, partial: true, extra })).problems, io);
   const [file, draft] = [join(configDir, 'consul.yaml'), join(configDir, '.consul.yaml')];
   try {

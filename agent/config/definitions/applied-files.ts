@@ -8,8 +8,8 @@ import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { isDefaultCheckId } from '../../../proto/schema/default-checks.ts';
 import {
   type DefinitionKind,
-  parseAppliedDefinition,
   uniqueName,
+  validateAppliedDefinition,
 } from '../../../proto/schema/definitions/applied.ts';
 import { hiddenValue, useFiles } from '../../../proto/schema/notify/applied.ts';
 import { findAddressMistake } from '../../../proto/schema/notify/mail-addresses.ts';
@@ -212,7 +212,7 @@ function definitionsIn(tree: SourceObject, problems: Problems): AppliedFiles['de
     definitions[kind] = found.items.map((item, index) => {
       const path = pathInFile(item, [kind, index]);
       const value = toPlain(item);
-      const parsed = parseAppliedDefinition(kind, value);
+      const parsed = validateAppliedDefinition(kind, value);
       for (const problem of parsed.ok ? parsed.warnings : parsed.errors) {
         report(parsed.ok ? 'warning' : 'error', item, path, problem, problems);
       }

@@ -1,10 +1,8 @@
-/** Writes the keys of `consul-meaning.ts` into the checks of HCL and JSON files. */
+/** Writes the keys of `consul-meaning.ts` into the checks of HCL and JSON files, to show or convert these. */
 import { consulKeysFor } from '../../../proto/schema/consul-meaning.ts';
 import { buildCheck, checkInput } from '../../../proto/schema/definitions/check.ts';
 import { decode, nameOf } from '../../../proto/schema/definitions/decode.ts';
 import { Problems } from '../problems.ts';
-import type { ConfigFile } from '../sources/files.ts';
-import { isHclOrJson } from '../sources/parse.ts';
 import {
   fromPlain,
   list,
@@ -19,9 +17,8 @@ import {
 } from '../sources/source-tree.ts';
 import { expandDefinitions } from './expand.ts';
 
-/** `tree` has the settings of `files`. Its templates and defaults may or may not be expanded. */
-export function withConsulKeys(tree: SourceObject, files: readonly ConfigFile[]): SourceObject {
-  const paths = new Set(files.filter(isHclOrJson).map(({ path }) => path));
+/** `paths` are the files in Consul's formats. The templates and defaults of `tree` may or may not be expanded. */
+export function withConsulKeys(tree: SourceObject, paths: ReadonlySet<string>): SourceObject {
   const shared = mapValues(tree, (value, key) => (key === 'templates' || key === 'defaults' ? value : null));
   return paths.size === 0 ? tree : visit(tree, false);
 

@@ -44,6 +44,8 @@ export interface DefinitionOptions {
   readonly complete: boolean;
   /** Path of the unchanged `checks.yaml` of the package, whose checks are defaults. Default: none. */
   readonly packagedFile?: string | undefined;
+  /** The files whose checks have Consul's meaning. Default: none. */
+  readonly consulPaths?: ReadonlySet<string>;
 }
 
 export function readDefinitions(
@@ -51,9 +53,9 @@ export function readDefinitions(
   options: DefinitionOptions,
   problems: Problems,
 ): Definitions {
-  const read = readList(tree, 'services', parseServiceDefinition, problems);
+  const read = readList(tree, 'services', parseServiceDefinition, options, problems);
   const services = onePerId(read, 'service', problems);
-  const alone = withDefaultsMarked(readList(tree, 'checks', parseHostCheck, problems), options);
+  const alone = withDefaultsMarked(readList(tree, 'checks', parseHostCheck, options, problems), options);
   const all = [...alone, ...services.flatMap(checksOf)];
   const checks = onePerId(all, 'check', problems, (one, other) => one.serviceId === other.serviceId);
   const kept = new Map(checks.map((placed) => [placed.definition, runnableDefinition(placed)]));
@@ -110,6 +112,7 @@ function readList<Definition>(
   tree: SourceObject,
   key: string,
   parse: (value: unknown, options: DecodeOptions) => ParsedDefinition<Definition>,
+  { consulPaths }: DefinitionOptions,
   problems: Problems,
 ): Placed<Definition>[] {
   const list = valueAt(tree, [key]);
@@ -120,6 +123,8 @@ function readList<Definition>(
     const numericDurations = item.at.file.endsWith('.json') ? 'nanoseconds' : 'refused';
     const parsed = parse(toPlain(key === 'checks' ? named(parsableCheck(item)) : parsableService(item)), {
       numericDurations,
+      // A service can have checks from a template in another file.
+      isOfConsul: (at) => consulPaths?.has(placeOfValue(item, at).file) === true,
     });
     if (parsed.ok) {
       for (const warning of parsed.warnings) report('warning', item, path, warning, problems);

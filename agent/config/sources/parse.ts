@@ -94,6 +94,10 @@ export function isHclOrJson({ path, text }: { readonly path: string; readonly te
   return /\.(hcl|json)$/.test(path) || looksLikeHcl(text);
 }
 
+export function consulPathsOf(files: readonly ConfigFile[]): Set<string> {
+  return new Set(files.filter(isHclOrJson).map(({ path }) => path));
+}
+
 function restoreSpelling(document: Document): void {
   visit(document, {
     Scalar(_, node) {

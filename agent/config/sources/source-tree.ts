@@ -107,8 +107,17 @@ export function toPlain(located: SourceNode): unknown {
     case 'list':
       return located.items.map(toPlain);
     case 'map':
-      return Object.fromEntries(Array.from(located.entries, ([key, { value }]) => [key, toPlain(value)]));
+      return plainObjectOf(located);
   }
+}
+
+/** `Object.fromEntries` takes four times as long. */
+function plainObjectOf({ entries }: SourceObject): Record<string, unknown> {
+  const plain: Record<string, unknown> = entries.has('__proto__') ? { ['__proto__']: null } : {};
+  entries.forEach(({ value }, key) => {
+    plain[key] = toPlain(value);
+  });
+  return plain;
 }
 
 /** Converts a plain value to a tree in which all nodes have the position `at`. */

@@ -250,7 +250,34 @@ export function parseAppliedDefinition<Kind extends DefinitionKind>(
   value: unknown,
   clusterZone?: string,
 ): ParsedDefinition<AppliedDefinitions[Kind]> {
-  if (JSON.stringify(value).length > sourceLengthMax) {
+  const valid = validateAppliedDefinition(kind, value, clusterZone);
+  if (!valid.ok) return valid;
+  const { definition, warnings } = valid;
+  // Only a valid definition is searched, because an invalid one can be nested to any depth.
+  const hasSecret = kind !== 'cron_jobs' && (hasLiteralSecret(value) || hasArguments(definition));
+  const isExempt = hasSecret && !hasArguments(definition) && !hasNamedSecret(value);
+  const refused = warnings.find(({ isRefused, isAboutSilence }) => isRefused && !isAboutSilence);
+  const refusal = refused && `${formatPath(refused.path)} ${refused.message}`;
+  return {
+    ok: true,
+    definition: {
+      ...definition,
+      ...(hasSecret && { hasSecret }),
+      ...(isExempt && { exemption: 'untilFinalized' }),
+      ...(refusal && { refusal }),
+    },
+    warnings,
+  };
+}
+
+/** Finds the same errors and warnings, but leaves out `hasSecret`, `exemption` and `refusal`, which only servers need. */
+export function validateAppliedDefinition<Kind extends DefinitionKind>(
+  kind: Kind,
+  value: unknown,
+  clusterZone?: string,
+): ParsedDefinition<AppliedDefinitions[Kind]> {
+  const source = JSON.stringify(value);
+  if (source.length > sourceLengthMax) {
     return { ok: false, errors: [problem([], `is longer than ${sourceLengthMax / 1024} KiB`)] };
   }
   const decoded = decode(appliedInputs[kind], value, { numericDurations: 'refused' });
@@ -260,25 +287,12 @@ export function parseAppliedDefinition<Kind extends DefinitionKind>(
   const definition = builders[kind](decoded.raw as Raw<Kind>, { value, decoded, found, refuse, clusterZone });
   // Allow references to files and environment variables only in the fields that just the checking agent uses.
   // In any other field, the servers would publish the resolved value, which may be a secret, in the catalog.
-  if (hasReference(JSON.stringify(definition, (key, inner) => (checkOwnKeys.has(key) ? null : inner)))) {
+  const published = () => JSON.stringify(definition, (key, inner) => (checkOwnKeys.has(key) ? null : inner));
+  if (source.includes('$') && hasReference(published())) {
     refuse([], 'may refer to files and variables only in the keys of a check type, such as http or header');
   }
   if (found.errors.length > 0) return { ok: false, errors: found.errors };
-  // Only a valid definition is searched, because an invalid one can be nested to any depth.
-  const hasSecret = kind !== 'cron_jobs' && (hasLiteralSecret(value) || hasArguments(definition!));
-  const isExempt = hasSecret && !hasArguments(definition!) && !hasNamedSecret(value);
-  const refused = found.warnings.find(({ isRefused, isAboutSilence }) => isRefused && !isAboutSilence);
-  const refusal = refused && `${formatPath(refused.path)} ${refused.message}`;
-  return {
-    ok: true,
-    definition: {
-      ...definition!,
-      ...(hasSecret && { hasSecret }),
-      ...(isExempt && { exemption: 'untilFinalized' }),
-      ...(refusal && { refusal }),
-    },
-    warnings: found.warnings,
-  };
+  return { ok: true, definition: definition!, warnings: found.warnings };
 }
 
 /** Whether a check passes arguments to a program. No name tells that the value after `-p` is a password. */

@@ -8,8 +8,10 @@ import { zoneOf } from '../../time/zone-rule.ts';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import { isReservedCheckId, reservedIdText } from '../built-in-checks.ts';
 import type { Dependency } from '../check-labels.ts';
+import { consulKeysFor, withConsulMeaning } from '../consul-meaning.ts';
 import { isDefaultCheckId } from '../default-checks.ts';
 import { isTimezone } from '../notify/hours.ts';
+import { sparseObject } from '../sparse-object.ts';
 import { type CheckSpec, checkTypeSchemas } from './check-types.ts';
 import { type Decoded, type DecodeOptions, decode } from './decode.ts';
 import { dependenciesOf, dependsOnKey, labelsKey, labelsOf } from './dependencies.ts';
@@ -161,9 +163,9 @@ const typeKeys = Object.assign(
 ) as TypeKeys;
 
 /** A definition with snake_case keys, for the JSON Schema. */
-export const checkInput = z
-  .strictObject({ ...commonKeys, ...typeKeys, ...ignoredKeys })
-  .describe('A check: exactly one of the keys that name what to ask.');
+export const checkInput = sparseObject({ ...commonKeys, ...typeKeys, ...ignoredKeys }).describe(
+  'A check: exactly one of the keys that name what to ask.',
+);
 export type CheckInput = z.output<typeof checkInput>;
 
 export interface CheckDefinition {
@@ -258,7 +260,7 @@ export function parseCheckDefinition(
 export function buildCheck(
   raw: CheckInput,
   at: Path,
-  decoded: Pick<Decoded<unknown>, 'spelt' | 'isFaulty'>,
+  decoded: Decoded<unknown>,
   service: EnclosingService | null,
   found: Finding,
 ): CheckDefinition | null {
@@ -286,7 +288,14 @@ export function buildCheck(
   for (const [key, message] of unusedKeys(spec, isGiven(raw.cron))) {
     if (isGiven(raw[key as keyof CheckInput])) refuse(key, message);
   }
-  const mistake = found.errors.length === errorsBefore ? likelyMistake(spec, raw) : null;
+  const serviceId = service?.id ?? raw.service_id ?? '';
+  // By default, a check with a pattern such as `disk: "*"` does not affect service discovery. The pattern
+  // also finds disks and units that no service needs, and their failure must not take the host's services out
+  // of DNS.
+  const ofPattern = 'pattern' in spec ? { affectsDiscovery: false } : {};
+  const isOfConsul = decoded.isOfConsul(at);
+  const meant = isOfConsul ? { ...consulKeysFor({ spec, serviceId, ...ofPattern }), ...raw } : raw;
+  const mistake = found.errors.length === errorsBefore ? likelyMistake(spec, meant) : null;
   if (mistake !== null) {
     const { key, message, isRefused, isAboutSilence } = mistake;
     found.warnings.push({
@@ -314,20 +323,17 @@ export function buildCheck(
     refuse('once_per_site', 'cannot be combined with cron, ttl or an alias');
   const labels = labelsOf(raw.labels, refuse);
   const dependsOn = [...(service?.dependsOn ?? []), ...dependenciesOf(raw.depends_on, refuse)];
-  // By default, a check with a pattern such as `disk: "*"` does not affect service discovery. The pattern
-  // also finds disks and units that no service needs, and their failure must not take the host's services out
-  // of DNS.
-  const affectsDiscovery = raw.affects_discovery ?? ('pattern' in spec ? false : undefined);
+  const affectsDiscovery = meant.affects_discovery ?? ofPattern.affectsDiscovery;
   const id = raw.id || idOf(name, service);
   // Refuse a reserved id. For a check with a pattern, also test the prefix `ID:`, because the checks of its
   // failing items get ids such as `units:nginx.service`.
   if (isReservedCheckId(id) || ('pattern' in spec && isReservedCheckId(`${id}:`)))
     refuse(raw.id ? 'id' : 'name', reservedIdText('check', id));
-  return {
+  const definition: CheckDefinition = {
     id,
     name,
     notes: raw.notes ?? '',
-    serviceId: service?.id ?? raw.service_id ?? '',
+    serviceId,
     token: raw.token ?? '',
     initialStatus: raw.status ?? null,
     ...timetable(raw, schema, isFaulty, refuse, (key, message) =>
@@ -346,6 +352,7 @@ export function buildCheck(
     ...(dependsOn.length > 0 && { dependsOn }),
     spec,
   };
+  return isOfConsul ? withConsulMeaning(definition) : definition;
 }
 
 function idOf(name: string, service: EnclosingService | null): string {

@@ -27,6 +27,8 @@ export interface DecodeOptions {
    * out.
    */
   readonly abortEarly?: boolean;
+  /** Whether the check at this path of the input gets the keys of `consul-meaning.ts`. Default: none does. */
+  readonly isOfConsul?: (path: Path) => boolean;
 }
 
 export interface Decoded<Raw> {
@@ -46,6 +48,8 @@ export interface Decoded<Raw> {
    * the key as missing.
    */
   isFaulty(path: Path): boolean;
+  /** Like the option of this name, but for a path of schema keys. */
+  isOfConsul(path: Path): boolean;
 }
 
 /** Consul's error message for an invalid value, by key. */
@@ -119,6 +123,7 @@ export function decode<Schema extends z.ZodType>(
     problems,
     spelt,
     isFaulty: (path) => faulty.size > 0 && faulty.has(JSON.stringify(spelt(path))),
+    isOfConsul: (path) => options.isOfConsul?.(spelt(path)) === true,
   };
 }
 

@@ -35,13 +35,24 @@ for (const type of definedTypeNames) {
 /** Returns the level that a decoded check, target, cron job or `notify` block needs for its own keys, or 0. */
 export function levelOfKeys(subject: 'check' | 'targets' | 'cron_jobs' | 'notify', decoded: unknown): number {
   let needed = 0;
+  const written = new Set([decoded].flat().flatMap((each) => (isRecord(each) ? Object.keys(each) : [])));
   for (const [entry, level] of Object.entries(keyLevels)) {
-    const [path = '', value] = entry.split('=');
-    const found = path.split('.').reduce(valuesOfKey, [{ [subject]: decoded }] as unknown[]);
+    const { keys, value } = partsOf(entry);
+    if (keys[0] !== subject || !written.has(keys[1]!)) continue;
+    const found = keys.reduce(valuesOfKey, [{ [subject]: decoded }] as unknown[]);
     if (found.some((each) => value === undefined || each === value || typeof each === value))
       needed = Math.max(needed, level);
   }
   return needed;
+}
+
+const knownParts = new Map<string, { keys: string[]; value: string | undefined }>();
+
+function partsOf(entry: string): { keys: string[]; value: string | undefined } {
+  return knownParts.getOrInsertComputed(entry, () => {
+    const [path = '', value] = entry.split('=');
+    return { keys: path.split('.'), value };
+  });
 }
 
 /** Returns the values that these objects have under the key. A list counts as its items. */

@@ -201,7 +201,7 @@ function minPassingOf(value: ServiceInput['min_passing'], refuse: Refuse): OwnSe
 function buildChecks(
   raw: ServiceInput,
   service: Omit<EnclosingService, 'position'>,
-  decoded: Pick<Decoded<unknown>, 'spelt' | 'isFaulty'>,
+  decoded: Decoded<unknown>,
   found: Finding,
 ): CheckDefinition[] {
   const inputs: Array<{ input: z.output<typeof checkInput>; at: Path }> = [];

@@ -47,7 +47,7 @@ test("JSON has Consul's meaning, and keeps it when it is converted", async () =>
     { spec: { allowsIncompleteBody: true } },
   ]);
   const file = { path: 'a.json', text: json, isInFolder: false };
-  const converted = yamlOf(withConsulKeys(readTree(file, new Problems())!, [file]));
+  const converted = yamlOf(withConsulKeys(readTree(file, new Problems())!, new Set([file.path])));
   expect((await load('a.yaml', converted)).checks).toEqual(checks);
 });
 
