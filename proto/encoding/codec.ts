@@ -33,7 +33,8 @@ for (const type of foreignExtensions) {
   });
 }
 
-const packOptions = { int64AsType: 'number', copyBuffers: false } as const;
+/** Without `useToJSON: false`, a label that a user has named `toJSON` would be called as a function. */
+const packOptions = { int64AsType: 'number', copyBuffers: false, useToJSON: false } as const;
 const packr = new Packr({ ...packOptions, useRecords: false });
 const recordPackr = new Packr({ ...packOptions, useRecords: true });
 
