@@ -31,6 +31,7 @@ const responseTimeoutMs = 30_000;
 const readAttemptsMax = 6;
 
 type Method = 'GET' | 'PUT' | 'POST' | 'DELETE';
+type Headers = Readonly<Record<string, string>>;
 type Body = string | Buffer | Readable;
 export type Query = Readonly<Record<string, string | readonly string[] | undefined>>;
 
@@ -77,7 +78,7 @@ interface Connections {
 export class Api {
   readonly base: string;
   /** Headers that are sent with every request. */
-  readonly headers: Readonly<Record<string, string>>;
+  readonly headers: Headers;
   readonly #tls: TlsSettings;
   readonly #signal: AbortSignal | undefined;
   readonly #progress: Io['progress'];
@@ -161,25 +162,22 @@ export class Api {
     return api;
   }
 
-  /** Repeats a read that has waited too long for its turn, which also happens on a machine that is merely slow. */
-  async get(path: string, query: Query = {}): Promise<string> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.#requestText('GET', path, query);
-      } catch (error) {
-        const isBusy = error instanceof HttpError && error.errorCode === 'TOO_MANY_READS';
-        if (!isBusy || attempt === readAttemptsMax) throw error;
-        await new Promise((resolve) => setTimeout(resolve, attempt * 200));
-      }
-    }
+  get(path: string, query: Query = {}): Promise<string> {
+    return repeatedWhileBusy(() => this.#requestText('GET', path, query));
   }
 
   /**
    * Sends a PUT request and returns the response body. A streamed body may have any size. `timeoutMs` limits
    * the time until the response starts, and 0 means no limit.
    */
-  put(path: string, query: Query = {}, body: Body = '', timeoutMs = responseTimeoutMs): Promise<string> {
-    return this.#requestText('PUT', path, query, body, timeoutMs);
+  put(
+    path: string,
+    query: Query = {},
+    body: Body = '',
+    timeoutMs = responseTimeoutMs,
+    headers: Headers = {},
+  ): Promise<string> {
+    return this.#requestText('PUT', path, query, body, timeoutMs, headers);
   }
 
   delete(path: string, query: Query = {}, body?: string): Promise<string> {
@@ -195,8 +193,14 @@ export class Api {
   }
 
   /** Returns the response body as a stream. It fails if no data arrives for `idleTimeoutMs`. */
-  async download(path: string, query: Query, idleTimeoutMs: number): Promise<Readable> {
-    return (await this.#request('GET', path, query, { bodyTimeoutMs: idleTimeoutMs })).body;
+  async download(
+    path: string,
+    query: Query,
+    idleTimeoutMs: number,
+    headers: Headers = {},
+  ): Promise<Readable> {
+    const request = () => this.#request('GET', path, query, { bodyTimeoutMs: idleTimeoutMs, headers });
+    return (await repeatedWhileBusy(request)).body;
   }
 
   async #requestText(
@@ -205,8 +209,9 @@ export class Api {
     query: Query,
     body: Body | null = null,
     headersTimeoutMs = responseTimeoutMs,
+    headers: Headers = {},
   ): Promise<string> {
-    const response = await this.#request(method, path, query, { body, headersTimeoutMs });
+    const response = await this.#request(method, path, query, { body, headersTimeoutMs, headers });
     return readText(response.body).catch((error) => {
       throw new Exit(exitFailed, `the response of ${this.base} was cut off: ${messageOf(error)}`);
     });
@@ -217,16 +222,16 @@ export class Api {
     method: Method,
     path: string,
     query: Query,
-    options: { body?: Body | null; headersTimeoutMs?: number; bodyTimeoutMs?: number },
+    options: { body?: Body | null; headersTimeoutMs?: number; bodyTimeoutMs?: number; headers: Headers },
   ): Promise<HttpResponse> {
     const timeouts = { headersTimeoutMs: responseTimeoutMs, bodyTimeoutMs: responseTimeoutMs };
     const send = () =>
       this.send(`${this.base}${path}${formatQuery(query)}`, {
         method,
         signal: this.#signal,
-        headers: this.headers,
         ...timeouts,
         ...options,
+        headers: { ...this.headers, ...options.headers },
       });
     const response = await this.#progress(`Waiting for ${this.base}`, send).catch((error) => {
       throw error instanceof Exit ? error : unreachable(this.base, error);
@@ -238,6 +243,19 @@ export class Api {
       await readText(response.body),
       response.headers[errorCodeHeader.toLowerCase()],
     );
+  }
+}
+
+/** Repeats a read that has waited too long for its turn, which also happens on a machine that is merely slow. */
+async function repeatedWhileBusy<Result>(read: () => Promise<Result>): Promise<Result> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await read();
+    } catch (error) {
+      const isBusy = error instanceof HttpError && error.errorCode === 'TOO_MANY_READS';
+      if (!isBusy || attempt === readAttemptsMax) throw error;
+      await new Promise((resolve) => setTimeout(resolve, attempt * 200));
+    }
   }
 }
 

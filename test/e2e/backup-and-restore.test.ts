@@ -133,6 +133,11 @@ test('a backup or restore that cannot work says why, and changes nothing', async
     /^0 /,
   );
   await s1.runInProcess('backup', file);
+  const whole = readFileSync(file);
+  writeFileSync(`${s1.home}/etc/broken.yaml`, 'node_meta: [');
+  expect(await s1.run('backup', file)).toMatch(/^1 .*the backup is incomplete.*broken\.yaml/s);
+  expect([readFileSync(file).equals(whole), existsSync(`${file}.incomplete`)]).toEqual([true, true]);
+  rmSync(`${s1.home}/etc/broken.yaml`);
   const s9 = await hosts.add('s9');
   expect(await s9.run('restore', file, ...s9.flags)).toMatch(/^1 .*a server of this cluster still runs/);
   await s1.agent!.stop();

@@ -3,6 +3,7 @@
  * applied, with the snapshot before it, and with what the release has computed from both.
  */
 import { createHash } from 'node:crypto';
+import { encode } from '../../proto/encoding/codec.ts';
 import type { Entry } from '../../proto/raft/raft.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
 import { Fsm } from '../../server/state/fsm/fsm.ts';
@@ -23,8 +24,9 @@ export interface RecordedEntry {
   readonly hash: string;
 }
 
+/** The pieces are plain lists, because compressed bytes may change with the version of Node.js. */
 export function piecesOf(state: Readonly<State>): Buffer[] {
-  return [...encodeState(captureState(state))].map((piece) => Buffer.from(piece));
+  return [...encodeState({ ...captureState(state), pack: encode })].map((piece) => Buffer.from(piece));
 }
 
 /** Applies the entry to its snapshot with the code of this checkout. */
@@ -36,7 +38,9 @@ export function replay({
   for (const piece of before) builder.addPiece(Buffer.from(piece, 'base64'));
   const fsm = new Fsm({ logId: '', membership: { voters: [], outgoing: null, learners: [], addresses: {} } });
   fsm.replace(builder.finish());
-  const { events } = fsm.apply({ ...entry, data: Buffer.from(entry.data, 'base64') });
+  const decoded = { ...entry, data: Buffer.from(entry.data, 'base64') };
+  fsm.prepare(decoded, () => false);
+  const { events } = fsm.apply(decoded);
   const after = Buffer.concat(piecesOf(fsm.state));
   return { events, hash: createHash('sha256').update(after).digest('hex').slice(0, 16) };
 }

@@ -55,8 +55,8 @@ export const shellMutants: readonly Mutant[] = [
     name: 'compact-before-snapshot',
     bug: 'the Raft log is compacted before the snapshot is on disk',
     file: 'server/raft/consensus/snapshotter.ts',
-    from: '    await snapshots.write(header, encodeState(view));\n    await log.compactTo(header.meta);',
-    to: '    await log.compactTo(header.meta);\n    await snapshots.write(header, encodeState(view));',
+    from: '    await snapshots.write(header, pieces);\n    await log.compactTo(header.meta);',
+    to: '    await log.compactTo(header.meta);\n    await snapshots.write(header, pieces);',
   },
   {
     name: 'snapshot-before-events',

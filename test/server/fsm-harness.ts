@@ -1,8 +1,9 @@
 /** A state machine with its own log: the test commits commands and checks the events. */
 
+import { deepEqual } from 'node:assert/strict';
 import { fullAccess } from '../../proto/acl/access.ts';
 import { encode } from '../../proto/encoding/codec.ts';
-import type { Membership } from '../../proto/raft/raft.ts';
+import type { Entry, Membership } from '../../proto/raft/raft.ts';
 import type { CatalogQuery, IdempotencyKey } from '../../proto/rpc/rpc.ts';
 import { runAtOnce } from '../../proto/runtime/slices/scheduler.ts';
 import type { OwnCheck, OwnService } from '../../proto/schema/catalog.ts';
@@ -14,6 +15,7 @@ import type { CommandBody } from '../../server/state/fsm/command.ts';
 import { type CommandResultOf, encodeCommand } from '../../server/state/fsm/command.ts';
 import { Fsm } from '../../server/state/fsm/fsm.ts';
 import type { CommandResult } from '../../server/state/fsm/outcome.ts';
+import { viewState } from '../../server/state/fsm/snapshot.ts';
 import { catalogRead } from '../../server/state/reads/catalog.ts';
 import { resultOf } from '../../server/state/reads/read.ts';
 import { declaredBy } from '../proto/failures.ts';
@@ -105,7 +107,9 @@ export class FsmHarness {
 
   #append(kind: 'command' | 'membership' | 'noop', data: Uint8Array): CommandResult | null {
     const { index } = this.fsm.state;
-    const applied = this.fsm.apply({ index: index + 1, term: this.#term, kind, data });
+    const entry = { index: index + 1, term: this.#term, kind, data };
+    prepareUnseen(this.fsm, entry);
+    const applied = this.fsm.apply(entry);
     this.log.push(...applied.events);
     this.events.push(...withoutProblems(applied.events));
     for (const listener of [...this.#listeners]) listener();
@@ -170,4 +174,13 @@ export function turned(
 
 export function put(revision: number, check: OwnCheck): JournalRecord {
   return { kind: 'check.put', revision, observedAtWallMs: startMs + revision, check };
+}
+
+/** Prepares an entry as a server does. Throws if that changes anything that a reader could see. */
+function prepareUnseen(fsm: Fsm, entry: Entry): void {
+  if (fsm.prepare(entry, () => true)) return;
+  const seen = () => encode(viewState({ ...fsm.state, pendingRestore: null }).records);
+  const before = seen();
+  fsm.prepare(entry, () => false);
+  deepEqual(seen(), before);
 }

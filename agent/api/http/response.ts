@@ -20,7 +20,7 @@ export interface ApiResponse<Body = never> {
   readonly headers: Headers;
   /** A value to encode as JSON, or a `JsonBody` that is already encoded. */
   readonly json?: Body | JsonBody;
-  readonly text?: string;
+  readonly text?: string | Buffer;
   /** A body that never changes, and was therefore compressed in advance. */
   readonly constant?: { readonly plain: Buffer; readonly gzipped: Buffer };
   /** Writes a body of unknown length, until it is complete or the client disconnects. */
@@ -47,7 +47,7 @@ export function empty(headers: Headers = {}, onSent: () => void = () => {}): Api
 /**
  * Builds a plain text response. Errors are sent this way, with only the message as the body, as in Consul.
  */
-export function text(status: number, message: string, headers: Headers = {}): ApiResponse {
+export function text(status: number, message: string | Buffer, headers: Headers = {}): ApiResponse {
   return { status, headers: { 'Content-Type': 'text/plain; charset=utf-8', ...headers }, text: message };
 }
 

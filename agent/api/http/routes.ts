@@ -22,6 +22,7 @@ import { operatorRoutes } from './consul/operator.ts';
 import { queryRoutes } from './consul/serf-query.ts';
 import { sessionRoutes } from './consul/session.ts';
 import { snapshotRoutes } from './consul/snapshot.ts';
+import { snapshotUploadRoutes } from './consul/snapshot-uploads.ts';
 import { statusRoutes } from './consul/status.ts';
 import { joinTokenRoutes } from './enrollment/join-tokens.ts';
 import { cursorRoutes } from './events/cursors.ts';
@@ -73,6 +74,7 @@ export const allRoutes = {
   ...nodeActionRoutes,
   ...operatorRoutes,
   ...snapshotRoutes,
+  ...snapshotUploadRoutes,
   ...eventRoutes,
   ...cursorRoutes,
   ...historyRoutes,

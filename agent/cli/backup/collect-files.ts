@@ -65,8 +65,10 @@ export async function readConfiguration(configDir: string, io: Io): Promise<Serv
 
 export interface CollectedFiles
   extends Pick<Backup, 'files' | 'serviceFiles' | 'subscribers' | 'requirements'> {
-  /** Each file that belongs into the backup but could not be included, with the reason. */
-  readonly leftOut: readonly string[];
+  /** Each file that belongs into the backup but could not be read, with the reason. */
+  readonly unread: readonly string[];
+  /** Each file that no backup holds because of its size or its place, with the reason. */
+  readonly beyondLimits: readonly string[];
 }
 
 /**
@@ -100,13 +102,16 @@ export async function collectFiles(
   for (const path of named) for (const file of await filesAt(normalize(path))) found.add(file);
   const accounts = new Accounts();
   const files = new Map<string, SavedFile>();
-  const leftOut: string[] = [];
+  const unread: string[] = [];
+  const beyondLimits: string[] = [];
   let totalBytes = 0;
   const add = async (path: string): Promise<void> => {
     if (path === '/' || files.has(path)) return;
     const facts = await stat(path);
-    if (!facts.isDirectory() && facts.size > Math.min(fileBytesMax, totalBytesMax - totalBytes))
-      throw new Error('a backup holds 16 MiB for one file, and 128 MiB for all');
+    if (!facts.isDirectory() && facts.size > Math.min(fileBytesMax, totalBytesMax - totalBytes)) {
+      beyondLimits.push(`${path}: a backup holds 16 MiB for one file, and 128 MiB for all`);
+      return;
+    }
     const content = facts.isDirectory() ? null : await readFile(path);
     totalBytes += content?.length ?? 0;
     await add(dirname(path));
@@ -118,8 +123,8 @@ export async function collectFiles(
     if (isOwn || isInside(path, credentialsFolder) || (packagedPath.test(path) && !isInside(path, configDir)))
       return;
     if (isInside(path, dataDir) && !(isInside(configDir, dataDir) && isInside(path, configDir)))
-      leftOut.push(`${path}: it is in the data directory; move it to ${configDir}`);
-    else await add(path).catch((error: unknown) => leftOut.push(`${path}: ${messageOf(error)}`));
+      beyondLimits.push(`${path}: it is in the data directory; move it to ${configDir}`);
+    else await add(path).catch((error: unknown) => unread.push(`${path}: ${messageOf(error)}`));
   };
   for (const path of found) await collect(path);
   // The author of an applied block may have no rights on this host, and must not make root read a file such
@@ -141,7 +146,8 @@ export async function collectFiles(
       // systemd creates this folder only while the service runs.
       name.startsWith(`${credentialsFolder}/`) ? [] : { kind, name, usedBy },
     ),
-    leftOut,
+    unread,
+    beyondLimits,
   };
 }
 

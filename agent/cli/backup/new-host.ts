@@ -40,6 +40,7 @@ import { addressAdvice, startAdvice, tokenAdvice } from '../enrollment/host-opti
 import { containerAccessNotes } from '../enrollment/host-profile.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 import { hostForFiles } from '../validate/as-service.ts';
+import { boundToOldServers } from './bound-checks.ts';
 import { FilePlan } from './file-plan.ts';
 import { confirmOutsideWrites, outsideWrites, outsideWritesText } from './outside-writes.ts';
 import { type RemainingSteps, remainingSteps, remainingStepsText } from './remaining-steps.ts';
@@ -73,7 +74,12 @@ export async function restoreOnNewHost(request: NewHostRestore, io: Io): Promise
   const outside = await outsideWrites(filePlan, { configDir, ownDataDir, dataDir: flags.dataDir });
   const summarize = async (unwritten: readonly string[], newServer = flags.node ?? '') => ({
     ...summaryOf(request, outside),
-    ...(await remainingSteps(request.backup, saved.state, { configDir, unwritten, newServer }, io)),
+    ...(await remainingSteps(
+      request.backup,
+      [...saved.state.cursors.keys()],
+      { configDir, unwritten, boundToOldServers: boundToOldServers(saved.state, newServer) },
+      io,
+    )),
   });
   if (request.dryRun) return printDryRun(request, await summarize([...filePlan.changes.keys()]), io);
   if (!request.allowsOutsideWrites) await confirmOutsideWrites(outside, request.format, io);

@@ -4,13 +4,8 @@
  */
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
-import { matchesPatterns } from '../../../proto/parse/glob.ts';
 import type { Backup } from '../../../proto/runtime/store/backup-file.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
-import { serverNamesOf } from '../../../server/raft/consensus/restore-cluster.ts';
-import { agentNodes } from '../../../server/state/fsm/applied/definitions.ts';
-import { parsedOrNull } from '../../../server/state/fsm/parsed-rows.ts';
-import type { State } from '../../../server/state/fsm/state.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
 import { environmentOfAgent } from '../validate/as-service.ts';
 import { restoredPath } from './file-plan.ts';
@@ -35,16 +30,16 @@ export interface RemainingSteps {
 
 /**
  * Compares the backup with this host. `unwritten` has the paths that a dry run would write, which count as
- * present. `newServer` is the name of the server that replaces those of the backup, or '' if it is not known yet.
+ * present. `cursors` are the names of the cursors in the backup.
  */
 export async function remainingSteps(
   backup: Backup,
-  state: Readonly<State>,
+  cursors: readonly string[],
   {
     configDir,
     unwritten = [],
-    newServer,
-  }: { configDir: string; unwritten?: readonly string[]; newServer?: string },
+    boundToOldServers = [],
+  }: { configDir: string; unwritten?: readonly string[]; boundToOldServers?: readonly string[] },
   io: Io,
 ): Promise<RemainingSteps> {
   const here = (path: string) => (isAbsolute(path) ? restoredPath(path, backup.configDir, configDir) : path);
@@ -63,8 +58,8 @@ export async function remainingSteps(
   return {
     SubscribersToEnable: services(true),
     DisabledSubscribers: services(false),
-    CursorsWithoutSubscriber: cursorsWithoutSubscriber(backup.subscribers, state.cursors),
-    BoundToOldServers: newServer === undefined ? [] : boundToOldServers(state, newServer),
+    CursorsWithoutSubscriber: cursorsWithoutSubscriber(backup.subscribers, cursors),
+    BoundToOldServers: boundToOldServers,
     Missing: await missingRequirements(requirements, await environmentOfAgent(configDir, io)),
     FilesNotRestored: backup.files
       .flatMap(({ path, content }) => (content === null ? [] : here(path)))
@@ -75,27 +70,9 @@ export async function remainingSteps(
 /** Returns the names of the cursors that none of these subscribers reads. */
 export function cursorsWithoutSubscriber(
   subscribers: Backup['subscribers'],
-  cursors: State['cursors'],
+  cursors: readonly string[],
 ): string[] {
-  return [...cursors.keys()].filter((name) => !subscribers.some(({ cursor }) => cursor === name)).sort();
-}
-
-/**
- * Lists the targets and fleet checks whose `select.node` fits a server of the backup, but neither another host
- * nor `newServer`. An example is a target on `localhost`.
- */
-function boundToOldServers(state: Readonly<State>, newServer: string): string[] {
-  const lost = serverNamesOf(state);
-  const remaining = agentNodes(state).flatMap(({ name }) => (lost.includes(name) ? [] : name));
-  return (['targets', 'fleet_checks'] as const).flatMap((kind) =>
-    [...state.applied[kind].values()].flatMap((row) => {
-      const patterns = parsedOrNull(kind, row)?.select.node ?? [];
-      const selects = (name: string) => matchesPatterns(patterns, [name]);
-      const isBound = lost.some(selects) && !selects(newServer) && !remaining.some(selects);
-      const label = `${kind === 'targets' ? 'target' : 'fleet check'} ${row.name}`;
-      return isBound ? `${label} (${patterns.join(', ')})` : [];
-    }),
-  );
+  return cursors.filter((name) => !subscribers.some(({ cursor }) => cursor === name)).sort();
 }
 
 /** Returns a paragraph for each list that is not empty. Each paragraph ends with an empty line. */

@@ -1,18 +1,23 @@
 /** Restores a snapshot into a running cluster, after listing what that changes. */
 import type { Readable } from 'node:stream';
 import type { Command } from 'commander';
+import { lazyImport } from '../../../proto/runtime/lazy-import.ts';
+import type { RestoreChange, RestoreComparison } from '../../../proto/schema/rpc/snapshots.ts';
+import type { SnapshotUpload } from '../../api/http/consul/snapshot-uploads-schemas.ts';
 import { apiOf, printJson, type SharedOptions } from '../common-options.ts';
+import { type Api, HttpError, parseJson } from '../http-api.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, exitUsage, type Io } from '../terminal.ts';
 import { canAsk, isConfirmed } from './confirm.ts';
 import { type RemainingSteps, remainingStepsText } from './remaining-steps.ts';
-import { changesOfRestore, type RestoreChange } from './restore-changes.ts';
-import { downloadSnapshot, type LoadedSnapshot, loadArchive } from './saved-snapshot.ts';
+import { factsOf, type SnapshotSummary } from './saved-snapshot.ts';
 
 /** A restore request has no timeout, because it takes as long as the servers need. */
 const noTimeout = 0;
 /** Maximum number of keys in the table for each effect. The JSON output has all. */
 const shownKeysMax = 10;
+
+const savedStates = lazyImport(() => import('./saved-state.ts'));
 
 export interface ConfirmOptions extends SharedOptions {
   readonly dryRun?: boolean;
@@ -27,8 +32,7 @@ export function withConfirmation(command: Command): Command {
 
 export interface RunningRestore {
   readonly file: string;
-  /** The content of the file. It must not be used afterwards. */
-  readonly saved: LoadedSnapshot;
+  readonly saved: SnapshotSummary;
   archive(): Promise<Readable | Buffer>;
   /** What the snapshot of a backup does not bring back. */
   readonly steps?: RemainingSteps | null;
@@ -39,41 +43,18 @@ export interface RunningRestore {
   readonly needsYes: boolean;
 }
 
-/** Returns the metadata and the counts of a snapshot. */
-export function factsOf({ header, state, size }: LoadedSnapshot): Record<string, string | number> {
-  const { catalog, keys, sessions } = state;
-  const nodes = catalog.nodes();
-  const { meta, clusterId, nodeId, logId, firstOffset, lastOffset } = header;
-  return {
-    Index: meta.index,
-    Term: meta.term,
-    Cluster: clusterId,
-    TakenBy: nodeId,
-    Log: logId,
-    FirstOffset: firstOffset,
-    LastOffset: lastOffset,
-    Voters: meta.membership.voters.length,
-    Nodes: nodes.length,
-    Checks: nodes.reduce((sum, { name }) => sum + catalog.checksOf(name).length, 0),
-    Keys: keys.rows.size,
-    Sessions: sessions.size,
-    Bytes: size,
-  };
-}
-
 /** Throws `Exit` if the operator does not confirm, or the servers refuse. */
 export async function restoreIntoCluster(
-  { file, saved, archive, steps, needsYes }: RunningRestore,
+  restore: RunningRestore,
   options: ConfirmOptions,
   io: Io,
 ): Promise<void> {
+  const { file, saved, steps, needsYes } = restore;
   const api = apiOf(options, io);
   const facts = factsOf(saved);
-  const { state } = await io.progress('Comparing with the running cluster', async () =>
-    loadArchive('the current state of the servers', await downloadSnapshot(api)),
+  const { uploadId, isOtherCa, changes } = await io.progress('Comparing with the running cluster', () =>
+    compare(api, restore),
   );
-  const isOtherCa = saved.state.caFingerprint !== '' && saved.state.caFingerprint !== state.caFingerprint;
-  const changes = changesOfRestore(state, saved.state, Date.now());
   const isJson = options.format === 'json';
   const printResult = (Restored: boolean) =>
     printJson(io, { ...facts, Restored, Changes: changes, ...steps });
@@ -88,12 +69,46 @@ export async function restoreIntoCluster(
     if (isJson) await printResult(false);
     throw new Exit(exitUsage, 'nothing was changed: add --yes to restore into the running cluster');
   }
-  const body = await archive();
-  await io.progress(`Restoring ${file}`, () => api.put('/v1/snapshot', {}, body, noTimeout));
+  await io.progress(`Restoring ${file}`, () => finish(api, restore, uploadId));
   if (isJson) return printResult(true);
   await io.print(
     `Restored ${facts.Nodes} nodes, ${facts.Checks} checks, ${facts.Keys} keys and ${facts.Sessions} sessions (Raft index ${facts.Index}). Agents that are connected keep their current services and checks.\n`,
   );
+}
+
+/**
+ * Uploads the file to the leader, which answers with the differences. If it cannot, as during an upgrade or an
+ * election, this command compares, and there is no `uploadId`.
+ */
+async function compare(
+  api: Api,
+  { file, archive }: RunningRestore,
+): Promise<RestoreComparison & { uploadId?: string }> {
+  const answer = await api
+    .put('/v1/snapshot/upload', {}, await archive(), noTimeout)
+    .catch(nullUnlessRefused);
+  if (answer === null) return (await savedStates()).compareHere(api, file, await archive());
+  const { ID, OtherCA, Changes } = parseJson<SnapshotUpload>(answer, api.base);
+  return { uploadId: ID, isOtherCa: OtherCA, changes: Changes };
+}
+
+/** Sends the file only if the leader does not have it, or has not confirmed its restore. */
+async function finish(api: Api, { archive }: RunningRestore, uploadId: string | undefined): Promise<void> {
+  if (uploadId !== undefined) {
+    const answer = await api
+      .put(`/v1/snapshot/restore/${uploadId}`, {}, '', noTimeout)
+      .catch(nullUnlessRefused);
+    if (answer !== null) return;
+  }
+  const headers: Record<string, string> = uploadId === undefined ? {} : { 'Idempotency-Key': uploadId };
+  await api.put('/v1/snapshot', {}, await archive(), noTimeout, headers);
+}
+
+/** Rethrows a refusal of the file or the token, because the other way would be refused too. */
+function nullUnlessRefused(error: unknown): null {
+  const isRefused = error instanceof HttpError && (error.status === 403 || error.errorCode === 'BAD_REQUEST');
+  if (isRefused) throw error;
+  return null;
 }
 
 const otherCaWarning = `Warning: the running cluster has another CA than the cluster in this file. The hosts of that cluster get no access, and must enroll again.

@@ -1,56 +1,113 @@
 /** The event log in a backup: one JSON event on each line, compressed with gzip. */
 import { Readable } from 'node:stream';
-import { createGunzip, gzipSync } from 'node:zlib';
+import { constants, createGunzip, gzipSync } from 'node:zlib';
 import { messageOf } from '../../../proto/errors.ts';
-import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { EventCount } from '../../../server/state/fsm/core-state.ts';
 import { countEvents, gapAt } from '../../../server/state/fsm/offset-gaps.ts';
 import { readLines } from '../../api/client/response-body.ts';
 import type { Api } from '../http-api.ts';
 
-/** A backup is held in memory. The default of a million events needs a fifth of this. */
-const bytesMax = 192 * 1024 * 1024;
+/** A backup is held in memory. The default of a million events needs a quarter of this. */
+const defaultBytesMax = 192 * 1024 * 1024;
 const pageEvents = 1_000;
+const idleTimeoutMs = 30_000;
+const lineFeed = 10;
 
 export interface SavedEvents {
   readonly bytes: Uint8Array;
   readonly count: number;
-  /** Says which events were left out, and why. Empty if there are none. */
-  readonly warning: string;
+  /** Says which events a backup should have but this one lacks, and why. Empty if there are none. */
+  readonly lacking: string;
+  /** A line that says if the limit of a backup has left events out, or ''. */
+  readonly note: string;
+}
+
+/** The lines of consecutive events. */
+interface Page {
+  readonly lines: Uint8Array;
+  readonly count: number;
 }
 
 /**
  * Reads the events up to the snapshot whose log is `log`. It goes from the newest to the oldest, and ends at the
- * first that it cannot have, so that neither retention nor a damaged file costs the backup or its newest events.
+ * first that it cannot have, so that neither retention nor a damaged file costs the backup its newest events.
  */
 export async function downloadEvents(
   api: Api,
   { first, last, gaps }: Readonly<EventCount>,
+  bytesMax = defaultBytesMax,
 ): Promise<SavedEvents> {
   const pages: Uint8Array[] = [];
-  let [count, size, warning] = [0, 0, ''];
+  const total = countEvents(gaps, first, last);
+  let [count, size, lacking, note] = [0, 0, '', ''];
   try {
     for (let end = last; end >= first;) {
       const gap = gapAt(gaps, end);
-      const after = gap
-        ? gap.from - 1
-        : Math.max(end - pageEvents, first - 1, gaps.findLast(({ to }) => to < end)?.to ?? 0);
-      if (gap === undefined) {
-        const events = await api.json('/v1/events', { after: `${after}`, limit: `${end - after}` });
-        if (events.length < end - after || events.at(-1)!.Offset !== end)
-          throw new Error('the server lacks the others, or the token may not read them all');
-        const page = gzipSync(events.map((event) => `${JSON.stringify(event)}\n`).join(''));
-        size += page.length;
-        if (size > bytesMax) throw new Error(`the limit is ${bytesMax / 2 ** 20} MiB`);
-        pages.push(page);
-        count += events.length;
+      if (gap !== undefined) {
+        end = gap.from - 1;
+        continue;
       }
+      // A request with `after=0` is not told that retention has removed events, so it reads only the first one.
+      const floor = gaps.findLast(({ to }) => to < end)?.to ?? Math.min(1, end - 1);
+      const after = Math.max(end - pageEvents, first - 1, floor);
+      const page = await readPage(api, after, end);
+      // Higher levels take three times as long.
+      const bytes = gzipSync(page.lines, { level: constants.Z_BEST_SPEED });
+      size += bytes.length;
+      if (size > bytesMax) {
+        note = `The backup has the newest ${count} of ${total} events, because it holds ${bytesMax / 2 ** 20} MiB of them.\n`;
+        break;
+      }
+      pages.push(bytes);
+      count += page.count;
+      // Retention has removed the older events since the snapshot was taken.
+      if (page.count < end - after) break;
       end = after;
     }
   } catch (error) {
-    warning = `Warning: the backup has only the newest ${count} of ${countEvents(gaps, first, last)} events: ${messageOf(error)}\n`;
+    lacking = `${total - count} of ${total} events: ${messageOf(error)}`;
   }
-  return { bytes: Buffer.concat(pages.reverse()), count, warning };
+  return { bytes: Buffer.concat(pages.reverse()), count, lacking, note };
+}
+
+/**
+ * Returns the events from `after + 1` to `end`, except those that retention has removed. Throws the reason if
+ * others are missing. A page that has all its events is not parsed.
+ */
+async function readPage(api: Api, after: number, end: number, isRepeated = false): Promise<Page> {
+  const query = { after: `${after}`, limit: `${end - after}` };
+  const response = await api.download('/v1/events', query, idleTimeoutMs, { Accept: 'application/x-ndjson' });
+  const body = Buffer.concat(await response.toArray());
+  const lastLineStart = body.lastIndexOf(lineFeed, -2) + 1;
+  const { Position: position } = JSON.parse(body.toString('utf8', lastLineStart));
+  const lines = body.subarray(0, lastLineStart);
+  if (position === end && countLines(lines) === end - after && !lines.includes('{"Gap":'))
+    return { lines, count: end - after };
+  if (position < end) {
+    // An agent that is stopping ends its answer early too. The next request then fails with that cause.
+    if (!isRepeated) return readPage(api, after, end, true);
+    throw new Error(`no running server has event ${position + 1}`);
+  }
+  const records: StreamRecord[] = String(lines)
+    .split('\n')
+    .flatMap((line) => (line === '' ? [] : JSON.parse(line)));
+  const trimmed = records.findLast((record) => 'Gap' in record && record.Gap.From <= end);
+  const removedTo = trimmed && 'Gap' in trimmed ? Math.min(end, trimmed.Gap.To) : after;
+  const events = records.filter(
+    (record) => 'Offset' in record && record.Offset > removedTo && record.Offset <= end,
+  );
+  if (events.length < end - removedTo) throw new Error('the token may not read all events');
+  return {
+    lines: Buffer.from(events.map((event) => `${JSON.stringify(event)}\n`).join('')),
+    count: events.length,
+  };
+}
+
+function countLines(bytes: Buffer): number {
+  let count = 0;
+  for (let at = bytes.indexOf(lineFeed); at !== -1; at = bytes.indexOf(lineFeed, at + 1)) count++;
+  return count;
 }
 
 export async function* eventsIn(bytes: Uint8Array = new Uint8Array()): AsyncGenerator<HealthEvent> {

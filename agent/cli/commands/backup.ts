@@ -25,14 +25,13 @@ import {
 } from '../backup/collect-files.ts';
 import { encryptionTo } from '../backup/encryption.ts';
 import { cursorsText, cursorsWithoutSubscriber } from '../backup/remaining-steps.ts';
-import { factsOf } from '../backup/running-cluster.ts';
 import { downloadEvents } from '../backup/saved-events.ts';
-import { downloadSnapshot, loadArchive } from '../backup/saved-snapshot.ts';
+import { downloadSnapshot, factsOf, inArchive, summarize } from '../backup/saved-snapshot.ts';
 import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { HostFiles, isInside } from '../enrollment/host-files.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
 import { defaultConfigDir } from '../enrollment/own-address.ts';
-import { requireReplaceable } from '../file-arguments.ts';
+import { requireReplaceable, writeProblem } from '../file-arguments.ts';
 import type { Api } from '../http-api.ts';
 import { writeAll } from '../output/write-all.ts';
 import { Exit, exitFailed, exitUsage, type Io, isTerminal } from '../terminal.ts';
@@ -52,7 +51,7 @@ export function command(io: Io): Command {
   const backup = new Command()
     .argument(
       '<file>',
-      'new file, which replaces an old one when it is complete; - writes to standard output',
+      'new file; an incomplete backup goes to FILE.incomplete instead; - writes to standard output',
     )
     .option('-c, --config <folder>', `configuration directory of this server (default: ${defaultConfigDir})`)
     .option(
@@ -94,13 +93,13 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
       throw new Exit(exitFailed, `the snapshot was cut off (${messageOf(error)}): repeat the command`);
     }),
   );
-  const saved = await loadArchive('the snapshot of the servers', snapshot);
-  const events = await io.progress('Saving the events', () => downloadEvents(api, saved.state.events));
+  const saved = await summarize('the snapshot of the servers', inArchive(snapshot));
+  const events = await io.progress('Saving the events', () => downloadEvents(api, saved.head.events));
   const keys = await readKeys(host);
-  if (fingerprintOf(keys.ca) !== saved.state.caFingerprint)
+  if (fingerprintOf(keys.ca) !== saved.caFingerprint)
     throw new Exit(exitFailed, `${host.paths.ca} is not the CA of the running cluster: use another server`);
-  const applied = withAppliedFiles(configuration, saved.state.appliedNotify);
-  const { leftOut, ...collected } = await collectFiles(host, applied, io);
+  const applied = withAppliedFiles(configuration, saved.appliedNotify);
+  const { unread, beyondLimits, ...collected } = await collectFiles(host, applied, io);
   const archive = await packBackup({
     version: programVersion,
     createdWallMs,
@@ -116,33 +115,39 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
   // An older backup is replaced only with an archive that can be read again. After encryption, this host
   // could not check that.
   await unpackBackup(archive);
-  await writeBackup(file, encrypt ? await encrypt(archive) : archive);
+  const leftOut = [...unread, ...(events.lacking === '' ? [] : [events.lacking])];
+  // An error in the configuration can hide the files that it names.
+  const lacks = [...configuration.errors, ...leftOut.map((text) => `left out ${text}`)];
+  const written = lacks.length === 0 || file === '-' ? file : `${file}.incomplete`;
+  await writeBackup(written, encrypt ? await encrypt(archive) : archive);
   const facts = factsOf(saved);
-  const cursors = cursorsWithoutSubscriber(collected.subscribers, saved.state.cursors);
+  const cursors = cursorsWithoutSubscriber(collected.subscribers, saved.cursors);
   const Files = collected.files.flatMap(({ path, content }) => (content === null ? [] : path));
   if (options.format === 'json')
     await printJson(io, {
-      File: file,
+      File: written,
+      Complete: lacks.length === 0,
       Encrypted: encrypt !== undefined,
       ...facts,
       Events: events.count,
       Files,
-      LeftOut: leftOut,
+      LeftOut: [...leftOut, ...beyondLimits],
       CursorsWithoutSubscriber: cursors,
     });
   else {
     await io[file === '-' ? 'printError' : 'print'](
-      `Wrote ${file === '-' ? 'to standard output' : file}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), ${events.count} events, the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${cursorsText(cursors)}`,
+      `Wrote ${file === '-' ? 'to standard output' : written}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), ${events.count} events, the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${cursorsText(cursors)}`,
     );
   }
-  await io.printError(events.warning + (encrypt ? encryptedNote : plainWarning));
+  await io.printError(events.note + (encrypt ? encryptedNote : plainWarning));
   // Fail, so that a nightly job reports this now, and not the operator who needs the backup.
-  const faults = [...configuration.errors, ...leftOut.map((text) => `left out ${text}`)];
-  if (faults.length > 0)
-    throw new Exit(
-      exitFailed,
-      `the backup was written, but its configuration is not ready for a restore:\n${faults.join('\n')}`,
-    );
+  const faults = [...lacks, ...beyondLimits.map((text) => `left out ${text}`)];
+  if (faults.length === 0) return;
+  const outcome =
+    lacks.length === 0
+      ? 'the backup was written, but its configuration is not ready for a restore'
+      : `the backup is incomplete${written === file ? '' : `, so it was written to ${written}, and not to ${file}`}`;
+  throw new Exit(exitFailed, `${outcome}:\n${faults.join('\n')}`);
 }
 
 /**
@@ -201,7 +206,7 @@ function readKeys(host: HostFiles): Promise<Pick<Backup, 'ca' | 'caKey' | 'gossi
 async function writeBackup(file: string, bytes: Uint8Array): Promise<void> {
   if (file === '-') {
     return writeAll(process.stdout.fd, bytes).catch((error: unknown) => {
-      throw new Exit(exitFailed, `the backup on standard output is incomplete: ${messageOf(error)}`);
+      throw new Exit(exitFailed, `the backup on standard output is incomplete: ${writeProblem(error)}`);
     });
   }
   const disk = new RealDisk();
@@ -209,6 +214,6 @@ async function writeBackup(file: string, bytes: Uint8Array): Promise<void> {
     await writeFileAtomically(disk, file, bytes, { mode: 0o600 });
   } catch (error) {
     await disk.remove(`${file}.tmp`).catch(() => {});
-    throw new Exit(exitFailed, `cannot write ${file}: ${messageOf(error)}`);
+    throw new Exit(exitFailed, `cannot write ${file}: ${writeProblem(error)}`);
   }
 }

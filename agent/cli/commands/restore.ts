@@ -11,10 +11,9 @@ import { unpackBackup } from '../../../proto/runtime/store/backup-file.ts';
 import { defaultDataDir } from '../../config/enrollment-file.ts';
 import { lockOwner } from '../../run/host/folder-lock.ts';
 import { decrypt, isEncrypted } from '../backup/encryption.ts';
-import { restoreOnNewHost } from '../backup/new-host.ts';
 import { remainingSteps } from '../backup/remaining-steps.ts';
 import { type ConfirmOptions, restoreIntoCluster, withConfirmation } from '../backup/running-cluster.ts';
-import { loadArchive, requireRestorable } from '../backup/saved-snapshot.ts';
+import { inArchive, requireRestorable, summarize } from '../backup/saved-snapshot.ts';
 import { apiOf, collect, withAgent } from '../common-options.ts';
 import { type HostOptions, hostFlagsOf, withHostOptions } from '../enrollment/host-options.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
@@ -59,7 +58,7 @@ export function command(io: Io): Command {
         readBackup(file, read, options.identity ?? [], io),
       );
       const snapshot = backup?.snapshot ?? bytes;
-      const saved = await loadArchive(file, snapshot);
+      const saved = await summarize(file, inArchive(snapshot));
       requireRestorable(file, saved);
       const namesConfig = restore.getOptionValueSource('config') === 'cli';
       if (await isForRunningCluster(options, namesConfig, io)) {
@@ -73,9 +72,9 @@ export function command(io: Io): Command {
             `${long} is for a restore on a new server, but this agent belongs to a running cluster. Nothing was changed.`,
           );
         }
-        const archive = async () => Buffer.from(snapshot);
+        const archive = async () => Buffer.from(snapshot.buffer, snapshot.byteOffset, snapshot.length);
         const configDir = findEnrolledConfig(apiOf(options, io).base, io) ?? options.config;
-        const steps = backup && (await remainingSteps(backup, saved.state, { configDir }, io));
+        const steps = backup && (await remainingSteps(backup, saved.cursors, { configDir }, io));
         return restoreIntoCluster({ file, saved, archive, steps, needsYes: true }, options, io);
       }
       if (backup === null) {
@@ -86,8 +85,21 @@ export function command(io: Io): Command {
       const flags = { ...hostFlagsOf(options), dataDir: resolve(options.dataDir ?? backup.dataDir) };
       const ownDataDir = resolve(options.dataDir ?? defaultDataDir);
       const allowsOutsideWrites = options.allowOutsideWrites ?? false;
+      // Only a new server needs the code of the state machine.
+      const { loadArchive } = await import('../backup/saved-state.ts');
+      const { restoreOnNewHost } = await import('../backup/new-host.ts');
       await restoreOnNewHost(
-        { backup, saved, configDir, ownDataDir, allowsOutsideWrites, flags, format, dryRun, keepsConfig },
+        {
+          backup,
+          saved: await loadArchive(file, snapshot),
+          configDir,
+          ownDataDir,
+          allowsOutsideWrites,
+          flags,
+          format,
+          dryRun,
+          keepsConfig,
+        },
         io,
       );
     });

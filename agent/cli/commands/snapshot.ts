@@ -1,5 +1,5 @@
 /**
- * `rollcall snapshot …`. Each file is verified completely before it is used. `inspect` and `restore` also
+ * `rollcall snapshot …`. The checksums of each file are verified before it is used. `inspect` and `restore` also
  * accept the snapshots in a server's data directory.
  */
 
@@ -15,21 +15,17 @@ import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { type ArchiveHandler, writeArchive } from '../../../proto/runtime/store/snapshot-archive.ts';
 import { SnapshotReader } from '../../../proto/runtime/store/snapshot-file.ts';
 import { encryptionMarkBytes, isEncrypted } from '../backup/encryption.ts';
-import {
-  type ConfirmOptions,
-  factsOf,
-  restoreIntoCluster,
-  withConfirmation,
-} from '../backup/running-cluster.ts';
+import { type ConfirmOptions, restoreIntoCluster, withConfirmation } from '../backup/running-cluster.ts';
 import {
   downloadSnapshot,
-  type LoadedSnapshot,
-  loadArchive,
-  loadSnapshot,
+  factsOf,
+  inArchive,
   requireRestorable,
+  type SnapshotSummary,
+  summarize,
 } from '../backup/saved-snapshot.ts';
 import { apiOf, printJson, type SharedOptions, withAgent, withFormat } from '../common-options.ts';
-import { requireReplaceable } from '../file-arguments.ts';
+import { requireReplaceable, writeProblem } from '../file-arguments.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 
@@ -57,6 +53,8 @@ export function command(io: Io): Command {
   return snapshot;
 }
 
+const largeReads = { highWaterMark: 1024 * 1024 };
+
 type Facts = Record<string, string | number>;
 
 async function save(file: string, options: SharedOptions & { stale?: boolean }, io: Io): Promise<void> {
@@ -76,14 +74,15 @@ async function save(file: string, options: SharedOptions & { stale?: boolean }, 
     await show(facts, options, io);
   } catch (error) {
     await rm(partial, { force: true });
-    throw error instanceof Exit ? error : new Exit(exitFailed, `${file}: ${messageOf(error)}`);
+    throw error instanceof Exit ? error : new Exit(exitFailed, `${file}: ${writeProblem(error)}`);
   }
 }
 
 async function restore(file: string, options: ConfirmOptions, io: Io): Promise<void> {
   const saved = await load(file, io);
   requireRestorable(file, saved);
-  const archive = async () => ((await isArchive(file)) ? createReadStream(file) : archiveOf(file));
+  const archive = async () =>
+    (await isArchive(file)) ? createReadStream(file, largeReads) : archiveOf(file);
   await restoreIntoCluster({ file, saved, archive, needsYes: false }, options, io);
 }
 
@@ -97,12 +96,13 @@ async function show(facts: Facts, { format }: Pick<SharedOptions, 'format'>, io:
 }
 
 /** Reads and verifies the whole snapshot file. Throws `Exit` if it is damaged. */
-async function load(file: string, io: Io): Promise<LoadedSnapshot> {
+async function load(file: string, io: Io): Promise<SnapshotSummary> {
   const isSaved = await isArchive(file);
   return io.progress(`Verifying ${file}`, () =>
-    isSaved
-      ? loadArchive(file, createReadStream(file))
-      : loadSnapshot(file, (handler) => readSnapshot(file, handler)),
+    summarize(
+      file,
+      isSaved ? inArchive(createReadStream(file, largeReads)) : (handler) => readSnapshot(file, handler),
+    ),
   );
 }
 

@@ -70,5 +70,6 @@ export function isRepeatable<M extends CallMethod>(method: M, params: RpcCalls[M
     'journal.digest',
     'journal.compare',
     'snapshot.restore',
+    'snapshot.upload',
   ].includes(method);
 }

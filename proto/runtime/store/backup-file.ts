@@ -12,7 +12,7 @@
 
 import { isAbsolute, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { gunzip, gzip } from 'node:zlib';
+import { constants, createGunzip, gunzip, gzip } from 'node:zlib';
 import { packTar, unpackTar } from 'modern-tar';
 import * as z from 'zod';
 import { isRecord } from '../../encoding/type-guards.ts';
@@ -26,6 +26,11 @@ export const backupFormat = 5;
 export const formatWithoutEvents = 4;
 /** Limit for a decompressed backup, which is held in memory: a snapshot of 1 GiB, the events and the files. */
 const backupBytesMax = 1.25 * 1024 ** 3;
+
+/** Each chunk of zlib costs a turn of the event loop. */
+const chunkBytes = 1024 * 1024;
+/** The name of the first file of a tar archive is within this many bytes, also after an extended header. */
+const firstNameBytes = 1_536;
 
 const manifestName = 'backup.json';
 const snapshotName = 'snapshot.snap';
@@ -121,7 +126,8 @@ export async function packBackup({
       return { header: { ...header, name: `${header.name}/`, type: 'directory' as const } };
     }),
   ]);
-  return promisify(gzip)(tar);
+  // Almost all of it is compressed already.
+  return promisify(gzip)(tar, { level: constants.Z_NO_COMPRESSION, chunkSize: chunkBytes });
 }
 
 /**
@@ -130,8 +136,13 @@ export async function packBackup({
  * format of another version.
  */
 export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
+  // Another file is refused before it is decompressed, which could take a gigabyte of memory.
+  const start = await startOf(bytes);
+  if (!start.includes(`${manifestName}\0`)) {
+    if (start.includes('meta.json\0')) return null;
+    throw notBackup();
+  }
   const [first, second, ...rest] = await entriesOf(bytes);
-  if (first?.header.name === 'meta.json') return null;
   if (first?.header.name !== manifestName || second?.header.name !== snapshotName) throw notBackup();
   const json = tryParseJson(first.data ?? new Uint8Array(0));
   if (
@@ -160,10 +171,20 @@ export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
   return { ...fields, snapshot: second.data ?? new Uint8Array(0), ...events, files };
 }
 
-async function entriesOf(bytes: Uint8Array) {
+/** Decompresses only the start of the file. */
+async function startOf(bytes: Uint8Array): Promise<Buffer> {
   if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) throw notBackup();
   try {
-    const tar = await promisify(gunzip)(bytes, { maxOutputLength: backupBytesMax });
+    const chunks: Buffer[] = await createGunzip({ chunkSize: firstNameBytes }).end(bytes).take(1).toArray();
+    return Buffer.concat(chunks).subarray(0, firstNameBytes);
+  } catch (error) {
+    throw damaged(messageOf(error));
+  }
+}
+
+async function entriesOf(bytes: Uint8Array) {
+  try {
+    const tar = await promisify(gunzip)(bytes, { maxOutputLength: backupBytesMax, chunkSize: chunkBytes });
     return await unpackTar(tar, { strict: true });
   } catch (error) {
     throw damaged(messageOf(error));

@@ -17,6 +17,7 @@ import { createTarDecoder, createTarPacker, type ParsedTarEntry } from 'modern-t
 import { ExpectedError, isExpected, messageOf } from '../../errors.ts';
 import type { SnapshotMeta } from '../../raft/raft.ts';
 import { type SnapshotHeader, SnapshotReader, type SnapshotSource } from './snapshot-file.ts';
+import { plainSizeOf } from './snapshot-piece.ts';
 
 /**
  * Default limit for a decompressed archive: 1 GiB. In the servers' memory the state takes several times that.
@@ -33,6 +34,8 @@ export interface ArchiveContent {
   readonly size: number;
   /** SHA-256 of `state.bin`, in hexadecimal. */
   readonly sha256: string;
+  /** Whether the pieces of `state.bin` are compressed, so that gzip would gain nothing. Default: false. */
+  readonly isCompressed?: boolean;
   readonly bytes: AsyncIterable<Uint8Array>;
 }
 
@@ -45,11 +48,8 @@ export interface ArchiveHandler {
 /** Returns the compressed archive. */
 export function writeArchive(content: ArchiveContent): Readable {
   // Higher levels take three times as long, and make the archive only a little smaller.
-  return pipeline(
-    packTar(content),
-    createGzip({ level: constants.Z_BEST_SPEED, chunkSize: chunkBytes }),
-    () => {},
-  );
+  const level = content.isCompressed ? constants.Z_NO_COMPRESSION : constants.Z_BEST_SPEED;
+  return pipeline(packTar(content), createGzip({ level, chunkSize: chunkBytes }), () => {});
 }
 
 /**
@@ -139,7 +139,10 @@ async function readFiles(
   const state = new StateFile(body, file.size);
   const { reader, header } = await SnapshotReader.from(state);
   await handler.header(header, file.size);
+  let plainBytes = 0;
   for (let piece = await reader.next(); piece !== undefined; piece = await reader.next()) {
+    plainBytes += plainSizeOf(piece);
+    if (plainBytes > bytesMax) throw tooLarge(bytesMax);
     await handler.piece(piece);
   }
   const sums = (await readText(files, 'SHA256SUMS')).toString().split('\n');

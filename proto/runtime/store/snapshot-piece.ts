@@ -22,8 +22,8 @@ interface CompressedPiece {
   readonly records: Uint8Array;
 }
 
-/** The first byte of a MessagePack map with three keys. */
-const mapOfThree = 0x83;
+/** The first byte of an object that `encode` has written. */
+const objectStart = 0xde;
 
 export function packPiece(records: readonly SnapshotRecord[]): Uint8Array {
   const list = encodeKeysOnce(records);
@@ -39,7 +39,7 @@ export function packPiece(records: readonly SnapshotRecord[]): Uint8Array {
 }
 
 export function isCompressedPiece(piece: Uint8Array): boolean {
-  return piece[0] === mapOfThree;
+  return piece[0] === objectStart;
 }
 
 /** Returns the size of a piece after decompression. Throws PROTOCOL. */

@@ -508,13 +508,16 @@ export class RaftNode {
     const { clock, fsm, raft } = this.#ports;
     const endMs = clock.nowMs() + applyMsMax;
     const applied: Applied[] = [];
+    const isLate = () => clock.nowMs() >= endMs;
     let isTurnOver = false;
     while (applied.length < batch.length && !isTurnOver) {
       const entry = batch[applied.length]!;
+      isTurnOver = !fsm.prepare(entry, isLate);
+      if (isTurnOver) break;
       const result = fsm.apply(entry);
       if (entry.term === fsm.state.electedTerm) this.#lastLedWallMs = fsm.state.events.wallMs;
       this.#ports.onApplied?.(entry, result);
-      isTurnOver = applied.push(result) >= this.#limits.appliedPerTurnMax || clock.nowMs() >= endMs;
+      isTurnOver = applied.push(result) >= this.#limits.appliedPerTurnMax || isLate();
     }
     const { index } = fsm.state;
     this.#announce(batch.slice(0, applied.length), applied);

@@ -12,6 +12,7 @@ import type { Entry, ServerId, SnapshotMeta } from '../../../proto/raft/raft.ts'
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { SnapshotHeader } from '../../../proto/runtime/store/snapshot-file.ts';
+import { plainSizeOf } from '../../../proto/runtime/store/snapshot-piece.ts';
 import type { EventLog } from '../../events/event-log.ts';
 import type { Applied, Fsm } from '../../state/fsm/fsm.ts';
 import { captureState, encodeState, StateBuilder, type StateView } from '../../state/fsm/snapshot.ts';
@@ -58,7 +59,7 @@ const defaults: SnapshotLimits = { entriesMax: 16_384, bytesMax: 64 * 1024 * 102
 
 /**
  * The limits that trigger a snapshot (`entriesMax` and `bytesMax`) grow in proportion once the last snapshot
- * is larger than these sizes in bytes. For example, after a snapshot of 32 MiB, `entriesMax` doubles. This
+ * is larger than these sizes in bytes, without compression. For example, after a snapshot of 32 MiB, `entriesMax` doubles. This
  * keeps the cost of snapshots per write from growing with the state.
  */
 const scalesFrom = { entriesMax: 16 * 1024 * 1024, bytesMax: 128 * 1024 * 1024 };
@@ -81,6 +82,8 @@ export class Snapshotter {
   #membership: IndexedMembership;
   #entries = 0;
   #bytes = 0;
+  /** Size of the last snapshot that this process has taken, without compression. */
+  #plainBytes = 0;
   /** The snapshot that is being taken or fetched; one at a time. */
   #work: Promise<void> | null = null;
   /** Cancels the current or queued fetch. */
@@ -177,7 +180,8 @@ export class Snapshotter {
   }
 
   #limit(name: keyof SnapshotLimits): number {
-    return this.#limits[name] * Math.max(1, (this.#ports.snapshots.newest?.size ?? 0) / scalesFrom[name]);
+    const bytes = Math.max(this.#plainBytes, this.#ports.snapshots.newest?.size ?? 0);
+    return this.#limits[name] * Math.max(1, bytes / scalesFrom[name]);
   }
 
   #begin(work: () => Promise<void>): void {
@@ -193,7 +197,12 @@ export class Snapshotter {
     const { events, snapshots, log } = this.#ports;
     const { header, view } = this.capture();
     await events.flushed();
-    await snapshots.write(header, encodeState(view));
+    this.#plainBytes = 0;
+    const pieces = encodeState(view).map((piece) => {
+      this.#plainBytes += plainSizeOf(piece);
+      return piece;
+    });
+    await snapshots.write(header, pieces);
     await log.compactTo(header.meta);
   }
 

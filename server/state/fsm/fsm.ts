@@ -7,7 +7,9 @@ import { assert } from '../../../proto/assert.ts';
 import { decode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError, isExpected } from '../../../proto/errors.ts';
 import type { Entry, Membership } from '../../../proto/raft/raft.ts';
+import { runAtOnce, type Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
+import type { Catalog } from '../catalog/catalog.ts';
 import { isTooOld, oldDataText } from '../upgrade/old-levels.ts';
 import { upgradeState } from '../upgrade/steps.ts';
 import { scopeOfEvent } from './catalog/listed-nodes.ts';
@@ -15,17 +17,17 @@ import { applyMembership } from './catalog/servers.ts';
 import type { ClockStep } from './change.ts';
 import { Change } from './change.ts';
 import { noteStop } from './cluster/clock.ts';
-import { applyBody, decodeCommand } from './command.ts';
+import { applyBody, type Command, decodeCommand, readCommand } from './command.ts';
 import { hourMs } from './core-state.ts';
 import { EntryFailure } from './entry-failure.ts';
 import { ruleOf } from './former-rules.ts';
 import { type Gap, repairGapOffsets } from './offset-gaps.ts';
 import { type CommandResult, reject } from './outcome.ts';
-import { restoreSnapshot } from './restore-snapshot.ts';
+import { copyForRestore, restoreSnapshot, savedState } from './restore-snapshot.ts';
 import { forgetIdleRestore } from './restore-table.ts';
 import { markOf } from './silences/planned-suppression.ts';
 import { setBootStop } from './silences/table.ts';
-import { captureState, encodeState, StateBuilder, stateOf } from './snapshot.ts';
+import { captureState, encodeState, StateBuilder } from './snapshot.ts';
 import type { State } from './state.ts';
 import { emptyState, tables } from './state.ts';
 
@@ -49,6 +51,21 @@ export interface InitialState {
   readonly level?: number | undefined;
 }
 
+/** A command that its own table has applied. The other tables have not yet reacted to it. */
+interface BegunCommand {
+  readonly command: Command;
+  readonly clusterMs: number;
+  readonly change: Change<State>;
+  readonly fields: object;
+}
+
+/** An entry that is being applied to a copy of the state. `finish` is set when only the last step is left. */
+interface PreparedEntry {
+  readonly entry: Entry;
+  readonly work: Work<() => Applied>;
+  finish: (() => Applied) | null;
+}
+
 const nothing: Applied = { result: null, events: [], trimmedTo: null, gap: null };
 
 const eventFollowers = tables.filter(({ onEvent }) => onEvent !== undefined);
@@ -56,6 +73,7 @@ const catalogFollowers = tables.filter(({ onCatalogChange }) => onCatalogChange 
 
 export class Fsm {
   #state: State;
+  #prepared: PreparedEntry | null = null;
   readonly #origin: InitialState;
   readonly #isSkipped: (index: number) => boolean;
 
@@ -80,6 +98,7 @@ export class Fsm {
   /** Replaces the state with that of a snapshot. */
   replace(state: State): void {
     this.#state = upgradeState(state);
+    this.#prepared = null;
   }
 
   /** Returns a deep copy of the state machine. This takes as long as saving and loading a snapshot. */
@@ -89,6 +108,51 @@ export class Fsm {
     const copy = new Fsm(this.#origin);
     copy.replace(builder.finish());
     return copy;
+  }
+
+  /**
+   * Does the work of the next entry ahead of `apply`, until `isTurnOver`. Returns false if it must be called
+   * again. Only the end of a restore has such work, which can take seconds. It happens on a copy, so that the
+   * state can be read meanwhile, and a crash loses nothing but time.
+   */
+  prepare(entry: Entry, isTurnOver: () => boolean): boolean {
+    if (this.#prepared?.entry !== entry) {
+      if (!this.#endsRestore(entry)) return true;
+      this.#prepared = { entry, work: this.#restoreOnCopy(entry), finish: null };
+    }
+    const prepared = this.#prepared;
+    try {
+      while (prepared.finish === null) {
+        const step = prepared.work.next();
+        if (step.done) prepared.finish = step.value;
+        else if (isTurnOver()) return false;
+      }
+    } catch (error) {
+      // `apply` reports it as the failure of this entry.
+      prepared.finish = () => {
+        throw error;
+      };
+    }
+    return true;
+  }
+
+  #endsRestore({ kind, index, data }: Entry): boolean {
+    if (this.#state.pendingRestore === null || kind !== 'command' || this.#isSkipped(index)) return false;
+    return readCommand(data).body.kind === 'restore.finish';
+  }
+
+  *#restoreOnCopy(entry: Entry): Work<() => Applied> {
+    const copy = new Fsm(this.#origin);
+    copy.replace(yield* copyForRestore(this.#state));
+    const begun = copy.#beginCommand(entry);
+    if (!('change' in begun) || begun.change.restored === null) return () => this.#applyCommand(entry);
+    yield* mergeRestored(begun.change, this.#state.catalog);
+    return () => {
+      const applied = endCommand(begun);
+      // The tasks of the leader know the state by its identity.
+      Object.assign(this.#state, copy.#state);
+      return applied;
+    };
   }
 
   /**
@@ -147,12 +211,23 @@ export class Fsm {
         informTables(change);
         return { ...nothing, events: change.logged };
       }
-      case 'command':
-        return this.#applyCommand(entry);
+      case 'command': {
+        const finish = this.#prepared?.entry === entry ? this.#prepared.finish : null;
+        this.#prepared = null;
+        return finish?.() ?? this.#applyCommand(entry);
+      }
     }
   }
 
   #applyCommand(entry: Entry): Applied {
+    const begun = this.#beginCommand(entry);
+    if (!('change' in begun)) return begun;
+    if (begun.change.restored !== null) runAtOnce(mergeRestored(begun.change, this.#state.catalog));
+    return endCommand(begun);
+  }
+
+  /** Returns the result if the command does not reach its table. */
+  #beginCommand(entry: Entry): BegunCommand | Applied {
     const state = this.#state;
     const command = decodeCommand(entry.data, entry.index);
     const { wallMs, idempotencyKey, body, recurringSilences = [] } = command;
@@ -193,30 +268,36 @@ export class Fsm {
     change.scopeOf = scopesIn(state);
     change.author = command.author;
     const fields = applyBody(change, body);
-    const { restored, clockStep, raisedLevel } = change;
+    const { clockStep, raisedLevel } = change;
     if (raisedLevel !== null) upgradeState(state, raisedLevel);
     if (clockStep !== null) stepTables(change, clockStep);
-    if (restored !== null)
-      restoreSnapshot(
-        change,
-        upgradeState({ ...stateOf(restored.records), keys: restored.keys }, state.level),
-      );
-    change.informTables();
-    const result = {
-      kind: body.kind,
-      index: change.index,
-      offset: state.events.last,
-      error: null,
-      ...fields,
-    };
-    if (idempotencyKey !== null) {
-      state.idempotencyKeys.add({ idempotencyKey, clusterMs, result });
-      change.markChanged('idempotencyKeys');
-    }
-    markHour(state, change.logged[0]);
-    const { logged: events, trimmedTo, gap } = change;
-    return { result, events, trimmedTo, gap };
+    return { command, clusterMs, change, fields };
   }
+}
+
+function* mergeRestored(change: Change<State>, catalogBefore: Catalog): Work<void> {
+  const { records, keys } = change.restored!;
+  const saved = upgradeState({ ...(yield* savedState(records)), keys }, change.state.level);
+  yield* restoreSnapshot(change, saved, catalogBefore);
+}
+
+function endCommand({ command: { body, idempotencyKey }, clusterMs, change, fields }: BegunCommand): Applied {
+  const { state } = change;
+  change.informTables();
+  const result = {
+    kind: body.kind,
+    index: change.index,
+    offset: state.events.last,
+    error: null,
+    ...fields,
+  };
+  if (idempotencyKey !== null) {
+    state.idempotencyKeys.add({ idempotencyKey, clusterMs, result });
+    change.markChanged('idempotencyKeys');
+  }
+  markHour(state, change.logged[0]);
+  const { logged: events, trimmedTo, gap } = change;
+  return { result, events, trimmedTo, gap };
 }
 
 function scopesIn(state: State): Change['scopeOf'] {

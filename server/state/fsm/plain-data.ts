@@ -47,7 +47,15 @@ export function isSameData(one: unknown, other: unknown): boolean {
 /** Whether lists and maps are nested at most `levels` deep. `{ a: [1] }` has two levels. */
 export function hasDepthAtMost(value: unknown, levels: number): boolean {
   if (!isContainer(value)) return true;
-  return levels > 0 && Object.values(value).every((inner) => hasDepthAtMost(inner, levels - 1));
+  if (levels === 0) return false;
+  if (Array.isArray(value)) return value.every((item) => hasDepthAtMost(item, levels - 1));
+  for (const key in value) if (!hasDepthAtMost(value[key], levels - 1)) return false;
+  return true;
+}
+
+/** Copies bytes if they are a view, as decoded bytes are, which would keep a much larger buffer in memory. */
+export function ownBytes(bytes: Uint8Array): Uint8Array {
+  return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
 }
 
 function isContainer(value: unknown): value is Record<string, unknown> {

@@ -9,8 +9,8 @@
  */
 import * as z from 'zod';
 import { assert } from '../../../proto/assert.ts';
-import { decode } from '../../../proto/encoding/codec.ts';
 import type { KeyRow } from '../../../proto/rpc/rpc.ts';
+import { recordsOfPiece } from '../../../proto/runtime/store/snapshot-piece.ts';
 import { boundedBytes } from '../../../proto/schema/bounded.ts';
 import { restoreId } from '../../../proto/schema/command.ts';
 import { keyRow } from '../../../proto/schema/rpc/kv.ts';
@@ -41,12 +41,14 @@ export interface RestoreState {
   lastRestoreId: string;
 }
 
+export const restoredPieceBytesMax = 8 * 1024 * 1024;
+
 const restoreBeginBody = z.object({ id: restoreId });
 const restorePieceBody = z.object({
   id: restoreId,
   number: count,
   /** Opaque bytes, because `recordsIn` has already validated the records with the schemas of their tables. */
-  records: boundedBytes(8 * 1024 * 1024),
+  records: boundedBytes(restoredPieceBytesMax),
 });
 const restoreFinishBody = z.object({ id: restoreId, pieces: count });
 
@@ -126,7 +128,7 @@ function applyRestorePiece(
     return reject('BAD_REQUEST', `piece ${pendingRestore.pieces + 1} of the snapshot is missing`);
   }
   if (body.number <= pendingRestore.pieces) return unchanged;
-  for (const record of decode(body.records) as StateRecord[]) {
+  for (const record of recordsOfPiece(body.records)) {
     if (record[0] === 'key') pendingRestore.keys.load(record[1] as KeyRow);
     else pendingRestore.records.push(record);
   }

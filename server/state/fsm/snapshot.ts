@@ -5,12 +5,13 @@
  */
 
 import { assert } from '../../../proto/assert.ts';
-import { decode, encode } from '../../../proto/encoding/codec.ts';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { estimateBytes } from '../../../proto/runtime/slices/size.ts';
+import { packPiece, plainSizeOf, recordsOfPiece } from '../../../proto/runtime/store/snapshot-piece.ts';
 import { earlyFormatAdvice } from '../../../proto/version.ts';
 import { checkLevel } from './command-level.ts';
 import type { EventCount, StateHead, StateRecord } from './core-state.ts';
+import { ruleOf } from './former-rules.ts';
 import { removeMapPrototypes } from './plain-data.ts';
 import { emptyState, type State, tables } from './state.ts';
 
@@ -24,6 +25,8 @@ export interface StateView {
   readonly events: Readonly<EventCount>;
   /** The snapshot records. They can be iterated more than once. */
   readonly records: Iterable<StateRecord>;
+  /** Encodes records so that all servers at the state's command level can read them. */
+  readonly pack: typeof packPiece;
 }
 
 /** All kinds of records after the header, in the order of a snapshot. */
@@ -45,7 +48,7 @@ export function captureState(state: Readonly<State>): StateView {
     yield ['head', { format: stateFormat, ...head }];
     for (const [kind, rows] of kinds) for (const row of rows) yield [kind, row];
   }
-  return { index, term, events, records: { [Symbol.iterator]: records } };
+  return { index, term, events, records: { [Symbol.iterator]: records }, pack: ruleOf(state, packPiece) };
 }
 
 /**
@@ -74,23 +77,26 @@ const pieceBytesMax = 1024 * 1024;
 export function* encodeState(view: StateView): Generator<Uint8Array, void, undefined> {
   const records: StateRecord[] = [];
   for (const record of view.records) {
-    if (records.push(record) === recordsAtOnce) yield* encodeRecords(records.splice(0));
+    if (records.push(record) === recordsAtOnce) yield* encodeRecords(records.splice(0), view.pack);
   }
-  if (records.length > 0) yield* encodeRecords(records);
+  if (records.length > 0) yield* encodeRecords(records, view.pack);
 }
 
-function* encodeRecords(records: readonly StateRecord[]): Generator<Uint8Array, void, undefined> {
+function* encodeRecords(
+  records: readonly StateRecord[],
+  pack: StateView['pack'],
+): Generator<Uint8Array, void, undefined> {
   // Estimate the size before encoding, because many large KV values together would exceed the encoder's size
   // limit.
   const mayFit = records.length === 1 || estimateBytes(records, pieceBytesMax) <= pieceBytesMax;
-  const bytes = mayFit ? encode(records) : null;
-  if (bytes !== null && (bytes.length <= pieceBytesMax || records.length === 1)) {
+  const bytes = mayFit ? pack(records) : null;
+  if (bytes !== null && (plainSizeOf(bytes) <= pieceBytesMax || records.length === 1)) {
     yield bytes;
     return;
   }
   const half = Math.ceil(records.length / 2);
-  yield* encodeRecords(records.slice(0, half));
-  yield* encodeRecords(records.slice(half));
+  yield* encodeRecords(records.slice(0, half), pack);
+  yield* encodeRecords(records.slice(half), pack);
 }
 
 /** Builds a state record by record, so that a large snapshot is not in memory twice. */
@@ -99,14 +105,20 @@ export class StateBuilder {
 
   /** Adds the next chunk of a snapshot that `encodeState` has produced. Chunks must be added in order. */
   addPiece(piece: Uint8Array): void {
-    for (const record of decode(piece) as StateRecord[]) this.add(record);
+    for (const record of recordsOfPiece(piece)) this.add(record);
   }
 
   /**
    * Adds one snapshot record. Throws VERSION_TOO_OLD if this server does not support the snapshot's format or
    * the kind of record.
    */
-  add([kind, row]: StateRecord): void {
+  add(record: StateRecord): void {
+    removeMapPrototypes(record[1]);
+    this.share(record);
+  }
+
+  /** Like `add`, for a record whose row another state holds too. */
+  share([kind, row]: StateRecord): void {
     if (kind === 'head') {
       this.#begin(row as StateHead & { format: number });
       return;
@@ -119,7 +131,6 @@ export class StateBuilder {
         `the snapshot has records of the unknown kind "${kind}": ${upgradeAdvice}`,
       );
     }
-    removeMapPrototypes(row);
     known.definition.load(this.#state, row);
   }
 

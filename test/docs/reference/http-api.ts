@@ -22,7 +22,7 @@ const { paths, components } = (await openApiDocument()) as {
 
 /** The paths that Consul's documents describe. The page only lists them. */
 const consulPaths = [
-  /^\/v1\/(acl|catalog|coordinate|event|kv|session|snapshot|txn)(\/|$)/,
+  /^\/v1\/(acl|catalog|coordinate|event|kv|session|snapshot(?!\/)|txn)(\/|$)/,
   /^\/v1\/agent\/(token|self|version|host|members|join|leave|force-leave|reload|maintenance|metrics|monitor)\b/,
   /^\/v1\/agent\/(checks|check(?!\/(run|repair))|services?|health)\b/,
   /^\/v1\/health\/(node|checks|state|service|connect|ingress)\//,

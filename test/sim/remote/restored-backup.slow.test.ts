@@ -1,7 +1,7 @@
 /** What receivers are told about hosts after the only server was restored from a backup. */
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { loadArchive } from '../../../agent/cli/backup/saved-snapshot.ts';
+import { loadArchive } from '../../../agent/cli/backup/saved-state.ts';
 import { DataFolder } from '../../../proto/runtime/store/data-dir.ts';
 import { writeArchive } from '../../../proto/runtime/store/snapshot-archive.ts';
 import { restoreCluster, type SavedCluster } from '../../../server/raft/consensus/restore-cluster.ts';

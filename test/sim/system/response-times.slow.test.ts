@@ -1,8 +1,7 @@
 /** The response times of a target, with whole agents in virtual time. */
 import { expect, test } from 'vitest';
-import { decode } from '../../../proto/encoding/codec.ts';
+import { recordsOfPiece } from '../../../proto/runtime/store/snapshot-piece.ts';
 import { bucketsOf, byDay } from '../../../server/state/fsm/availability/time-buckets.ts';
-import type { StateRecord } from '../../../server/state/fsm/core-state.ts';
 import { stateOf } from '../../../server/state/fsm/snapshot.ts';
 import { saveSnapshot } from '../../server/snapshots.ts';
 import { apply, callLeader, targetOf } from './applying.ts';
@@ -24,7 +23,7 @@ async function withPrinter(servers: number, agents: number) {
     await wait(20_000);
     const saving = saveSnapshot(system.leader!.api!.rpc);
     await wait(5_000);
-    const state = stateOf((await saving).flatMap((piece) => decode(piece) as StateRecord[]));
+    const state = stateOf((await saving).flatMap(recordsOfPiece));
     const buckets = bucketsOf(state.responseTimes.get('printer/port')!.days, [], byDay, state.events.wallMs);
     return buckets.reduce((sum, { count }) => sum + count, 0);
   };

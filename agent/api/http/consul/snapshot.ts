@@ -4,6 +4,7 @@ import { type ErrorCode, ExpectedError, isExpected, messageOf } from '../../../.
 import { makeUuid } from '../../../../proto/parse/uuid.ts';
 import type { RpcCalls, RpcStreams } from '../../../../proto/rpc/rpc.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import type { ArchiveHandler } from '../../../../proto/runtime/store/snapshot-archive.ts';
 import { rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, stream } from '../response.ts';
@@ -51,14 +52,14 @@ async function save(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResp
   const items = rpc.stream('snapshot.save', { stale }, { signal: request.signal })[Symbol.asyncIterator]();
   const first = await items.next();
   if (first.done || !('meta' in first.value)) throw new ExpectedError('CONNECTION_LOST');
-  const { meta, size, sha256, ...metadata } = first.value;
+  const { meta, size, sha256, isCompressed = false, ...metadata } = first.value;
   const { 'X-Consul-Effective-Consistency': _, ...headers } = readHeaders(
     metadata,
     stale ? 'stale' : 'default',
     request,
   );
   return stream({ ...headers, 'Content-Type': 'application/x-gzip' }, async (response) => {
-    const archive = writeArchive({ meta, size, sha256, bytes: bytesOf(items) });
+    const archive = writeArchive({ meta, size, sha256, isCompressed, bytes: bytesOf(items) });
     // After an error, destroy the response instead of ending it, so that the client notices that the archive
     // is incomplete.
     await pipeline(archive, response).catch(() => response.destroy());
@@ -79,7 +80,6 @@ async function* bytesOf(
  * may repeat the request without restoring twice.
  */
 async function restore(request: ApiRequest, context: RouteContext): Promise<ApiResponse> {
-  const { readArchive } = await archives();
   const id = request.header('idempotency-key') || makeUuid(context.random);
   let pieces = 0;
   const handler = {
@@ -90,7 +90,7 @@ async function restore(request: ApiRequest, context: RouteContext): Promise<ApiR
     },
   };
   try {
-    await readArchive(uploadOf(request), handler);
+    await readUploadedArchive(request, handler);
     await runStep(context, { step: 'finish', id, pieces }, request.signal);
   } catch (error) {
     rethrowAs500(error);
@@ -117,6 +117,12 @@ async function runStep(
     }
     await new Promise<void>((resolve) => clock.after(retryMs, resolve));
   }
+}
+
+/** Passes the archive in the body of a request to `handler`; see `readArchive`. */
+export async function readUploadedArchive(request: ApiRequest, handler: ArchiveHandler): Promise<void> {
+  const { readArchive } = await archives();
+  await readArchive(uploadOf(request), handler);
 }
 
 async function* uploadOf({ stream }: ApiRequest): AsyncGenerator<Uint8Array, void, undefined> {

@@ -27,6 +27,8 @@ const gatherMs = 10;
 /** Extra time beyond `?wait` that a request may spend reading events that already existed when it arrived. */
 const catchUpMs = 10_000;
 
+const lineFeed = Buffer.from('\n');
+
 type GapNotice = Extract<StreamMessage, { Gap: unknown }>;
 
 interface PageRequest {
@@ -98,10 +100,11 @@ export function pageResponse(
       records.flatMap((record) => (record instanceof StoredEvent ? [record.event] : [])),
       headers,
     );
-  const lines = [...records, { Position: position }].map((record) =>
-    record instanceof StoredEvent ? record.text : JSON.stringify(record),
-  );
-  return text(200, `${lines.join('\n')}\n`, { 'Content-Type': 'application/x-ndjson', ...headers });
+  const lines = [...records, { Position: position }].flatMap((record) => [
+    record instanceof StoredEvent ? record.json : Buffer.from(JSON.stringify(record)),
+    lineFeed,
+  ]);
+  return text(200, Buffer.concat(lines), { 'Content-Type': 'application/x-ndjson', ...headers });
 }
 
 interface Page {

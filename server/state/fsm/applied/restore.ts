@@ -3,6 +3,7 @@
  * jobs and targets (hosts or URLs without an agent) keep their current status, because it is newer than the
  * snapshot's.
  */
+import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
 import { definitionKinds, nodeMaintenance } from '../../../../proto/schema/constants.ts';
@@ -14,10 +15,10 @@ import { newCronRun, rescheduled } from './cron-commands.ts';
 import { type AppliedRow, type AppliedState, cronCheckId, setAgents, setCronRun } from './state.ts';
 
 /** Replaces the applied definitions with the snapshot's. The catalog must have been restored first. */
-export function restoreApplied(
+export function* restoreApplied(
   change: Change<AppliedState & EnrollmentState>,
   saved: CoreState & AppliedState & EnrollmentState,
-): void {
+): Work<void> {
   const { state, catalog, index, wallMs } = change;
   const [jobsBefore, runsBefore] = [state.applied.cron_jobs, new Map(state.cronRuns)];
   // Restore a target or cron job only if its node is in both the restored catalog and the snapshot. The name
@@ -37,6 +38,7 @@ export function restoreApplied(
       const checks = saved.catalog.checksOf(name).filter(({ id }) => !isReservedCheckId(id));
       const node = { address, meta: meta ?? {}, checks, ...(title && { title }) };
       putNode(change, { kind, name, node }, datacenter);
+      yield;
     }
   }
   // A snapshot from before `notify` was first applied must not end all notifications.

@@ -7,6 +7,7 @@
 import * as z from 'zod';
 import { decode, encode } from '../../../../proto/encoding/codec.ts';
 import { someBytes } from '../../../../proto/schema/command.ts';
+import { ownBytes } from '../plain-data.ts';
 import { joined, measure, noTotals, type Period, statuses, sum, type Totals } from './periods.ts';
 import { dayMs, keptFromRecordedMs, type RecordTime, wallOf } from './time.ts';
 
@@ -125,12 +126,9 @@ function reduced(periods: ReturnType<typeof measure>, time: RecordTime): typeof 
   return groups.flatMap((group) => group.periods).slice(-reducedMax);
 }
 
-/**
- * Copies a `Past` that was loaded from a snapshot, because its byte arrays are views that would keep a much
- * larger buffer in memory.
- */
+/** Returns a `Past` of a snapshot that keeps no larger buffer in memory. */
 export function loadedPast(past: Past): Past {
-  return past && { starts: new Uint8Array(past.starts), totals: past.totals && new Uint8Array(past.totals) };
+  return past && { starts: ownBytes(past.starts), totals: past.totals && ownBytes(past.totals) };
 }
 
 function packed(periods: readonly Period[], before: Uint8Array = new Uint8Array()): Uint8Array {

@@ -8,6 +8,7 @@ import { appliedDefinitionsMax } from '../../../../proto/schema/rpc/applied.ts';
 import { recentAgentsMax, type TimesBatch, timesBatch } from '../../../../proto/schema/rpc/response-times.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
+import { ownBytes } from '../plain-data.ts';
 import { defineTable } from '../table.ts';
 import {
   bucketBytes,
@@ -50,9 +51,8 @@ export const responseTimesTable = defineTable({
     responseTimes: {
       schema: z.tuple([z.string(), timesRow]),
       save: ({ responseTimes }) => responseTimes,
-      // The bytes are copied, because they are views that would keep a much larger buffer in memory.
       load: ({ responseTimes }, [id, row]) =>
-        responseTimes.set(id, { ...row, hours: new Uint8Array(row.hours), days: new Uint8Array(row.days) }),
+        responseTimes.set(id, { ...row, hours: ownBytes(row.hours), days: ownBytes(row.days) }),
     },
     timesBatchId: {
       schema: z.string(),
@@ -64,7 +64,7 @@ export const responseTimesTable = defineTable({
     },
   },
   // As with the uptime record, this cluster keeps what it has recorded, and the snapshot adds what is older.
-  restore({ state }, saved, { shiftMs }) {
+  *restore({ state }, saved, { shiftMs }) {
     const own = new Map(state.responseTimes);
     state.responseTimes.clear();
     for (const [id, row] of saved.responseTimes) {
@@ -72,6 +72,7 @@ export const responseTimesTable = defineTable({
         state.responseTimes.set(id, { ...row, writtenClusterMs: row.writtenClusterMs + shiftMs });
     }
     for (const [id, row] of own) {
+      yield;
       const earlier = saved.responseTimes.get(id) ?? row;
       const hours = withEarlierBuckets(row.hours, earlier.hours, byHour);
       state.responseTimes.set(id, { ...row, hours, days: withEarlierBuckets(row.days, earlier.days, byDay) });

@@ -4,6 +4,8 @@
  * of another cluster adds the history from before this cluster began, and the time between the two histories
  * counts as unknown.
  */
+import { forEachSliced } from '../../../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { forgetCauses } from '../causes/declared.ts';
 import type { RestoreContext } from '../table.ts';
 import { pastOf, pastPeriods, withPeriods } from './past.ts';
@@ -14,11 +16,11 @@ import { wallPeriods } from './subject.ts';
 import { advance, type RecordTime, wallOf } from './time.ts';
 import { emptyTrack, statusNow, type Track } from './track.ts';
 
-export function restoreAvailability(
+export function* restoreAvailability(
   change: RecordChange,
   saved: AvailabilityState,
   { isSameLog }: RestoreContext,
-): void {
+): Work<void> {
   const { state, catalog, wallMs } = change;
   // A restore can move the cluster time forward. `advance` would see that cluster time and wall clock
   // disagree, and conclude that the wall clock has jumped. So pass it a cluster time that has moved exactly
@@ -29,20 +31,20 @@ export function restoreAvailability(
   state.recordTime = time;
   const nodes = new Set([...state.countedNodes.keys(), ...catalog.names(), ...state.absentNodes.keys()]);
   forgetCauses(state);
-  for (const node of nodes) recordNode(change, node, wallMs);
+  yield* forEachSliced(nodes, (node) => recordNode(change, node, wallMs));
   recordRemovals(change, [...state.countedRemovals.keys(), ...state.removedInstances.keys()]);
   for (const name of state.tracks.service.present.keys()) recordMinimum(change, name);
   // After the loss of all servers the event log is the same, but the new server has recorded nothing.
   if ((!isSameLog || before === null) && saved.recordTime !== null)
-    addEarlier(state, time, saved, saved.recordTime);
+    yield* addEarlier(state, time, saved, saved.recordTime);
 }
 
-function addEarlier(
+function* addEarlier(
   state: AvailabilityState,
   present: RecordTime,
   saved: AvailabilityState,
   savedTime: RecordTime,
-): void {
+): Work<void> {
   const shiftMs = present.ownSinceRecordedMs - wallOf(present, present.ownSinceRecordedMs);
   const recordedOf = (savedRecordedMs: number) => wallOf(savedTime, savedRecordedMs) + shiftMs;
   const sinceRecordedMs = recordedOf(savedTime.sinceRecordedMs);
@@ -55,6 +57,7 @@ function addEarlier(
     if (from.forgottenRecordedMs !== 0)
       tracks.forgottenRecordedMs = Math.max(tracks.forgottenRecordedMs, recordedOf(from.forgottenRecordedMs));
     for (const [name, row] of [...from.removed, ...from.present]) {
+      yield;
       const removedRecordedMs =
         statusNow(row) === 'absent' ? recordedOf(row.recent.at(-1)![0]) : time.nowRecordedMs;
       const own = trackOf(tracks, name) ?? emptyTrack(removedRecordedMs);

@@ -82,6 +82,7 @@ export function withEarlierBuckets(own: Uint8Array, saved: Uint8Array, { steps }
   const overlap = offsetOf(saved, wordAt(own, 0), 0);
   const end = overlap === -1 ? saved.length : overlap;
   const earlier = saved.subarray(Math.max(0, end + own.length - steps * bucketBytes), end);
+  if (earlier.length === 0) return own;
   const bytes = new Uint8Array(earlier.length + own.length);
   bytes.set(earlier);
   bytes.set(own, earlier.length);

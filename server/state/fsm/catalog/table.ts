@@ -4,6 +4,8 @@
  */
 
 import * as z from 'zod';
+import { forEachSliced } from '../../../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { isReservedServiceId } from '../../../../proto/schema/built-in-checks.ts';
 import { checkRow, isSite, type NodeRow, nodeRow, serviceRow } from '../../../../proto/schema/catalog.ts';
 import { Catalog, isAppliedNodeIn } from '../../catalog/catalog.ts';
@@ -77,8 +79,8 @@ export const catalogTable = defineTable({
       isRestored: false,
     },
   },
-  restore(change: Change<AllowedServices>, saved) {
-    change.state.catalog = mergeCatalogs(change, saved.catalog);
+  *restore(change: Change<AllowedServices>, saved, { catalogBefore }) {
+    change.state.catalog = yield* mergeCatalogs(change, catalogBefore, saved.catalog);
     for (const id of change.state.servers.keys()) putConsulService(change, id);
   },
   commands: {
@@ -104,8 +106,7 @@ export const catalogTable = defineTable({
  * - A node that `rollcall apply` created (a target or cron job) and that exists in both keeps its current
  *   status. The table `applied` then restores its definition.
  */
-function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog {
-  const { catalog: present } = change;
+function* mergeCatalogs(change: Change<AllowedServices>, present: Catalog, saved: Catalog): Work<Catalog> {
   const catalog = new Catalog();
   for (const row of [...saved.removedTitles, ...present.removedTitles].slice(-removedMax))
     catalog.removedTitles.set(...row);
@@ -113,11 +114,11 @@ function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog
     .nodes()
     .filter((row) => !row.external || isSite(row) || isAppliedNodeIn(saved, row));
   const kept = new Set(staying.map(({ name }) => name));
-  for (const row of staying) copyNode(change, catalog, present, row);
+  for (const row of staying) yield* copyNode(change, catalog, present, row);
   for (const row of saved.nodes()) {
     if (kept.has(row.name) || (row.id !== '' && catalog.nodeById(row.id) !== undefined)) continue;
     const life = Math.max(row.life, present.node(row.name)?.life ?? 0);
-    copyNode(change, catalog, saved, { ...row, life, journalId: '', revision: 0 });
+    yield* copyNode(change, catalog, saved, { ...row, life, journalId: '', revision: 0 });
   }
   // The hosts of a site in the snapshot may have moved to another site since.
   for (const row of saved.nodes().filter(isSite))
@@ -134,12 +135,12 @@ function mergeCatalogs(change: Change<AllowedServices>, saved: Catalog): Catalog
  * Copies a node with its services and checks to another catalog. Every row gets the current index, so that
  * all blocking queries return.
  */
-function copyNode(
+function* copyNode(
   { index, state }: Change<AllowedServices>,
   to: Catalog,
   from: Catalog,
   node: NodeRow,
-): void {
+): Work<void> {
   const marks = { createIndex: index, modifyIndex: index };
   to.putNode({ ...node, ...marks });
   for (const service of from.servicesOf(node.name)) {
@@ -147,5 +148,6 @@ function copyNode(
     if (isReservedServiceId(service.id) && !state.servers.has(node.id)) continue;
     if (mayRegister(state, node.name, service.name)) to.putService({ ...service, ...marks });
   }
-  for (const check of from.checksOf(node.name)) to.putCheck({ ...check, ...marks });
+  yield* forEachSliced(from.checksOf(node.name), (check) => to.putCheck({ ...check, ...marks }));
+  yield;
 }

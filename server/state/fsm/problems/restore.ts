@@ -4,6 +4,8 @@
  * keeps its checks in the catalog. All other nodes get their problems from the snapshot.
  */
 
+import { forEachSliced } from '../../../../proto/runtime/slices/lists.ts';
+import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { isSite } from '../../../../proto/schema/catalog.ts';
 import { setIn } from '../../catalog/by-node.ts';
 import { isAppliedNodeIn } from '../../catalog/catalog.ts';
@@ -20,11 +22,11 @@ import { deleteRow, newestRows, type ProblemsState, rowsOf } from './state.ts';
  * Merges the problems of the snapshot (`saved`) into the current state. The catalog must have been restored
  * before.
  */
-export function restoreProblems(
+export function* restoreProblems(
   change: Change<AppliedSelectors & GoneNodes & ProblemsState>,
   saved: AppliedSelectors & GoneNodes & ProblemsState,
   { catalogBefore, isSameLog, shiftMs }: RestoreContext,
-): void {
+): Work<void> {
   const { state, catalog } = change;
   // Whether the node keeps its current problems instead of the problems in the snapshot. The problems of
   // whole services are stored under the node name ''. They are kept too, and are updated at the end of this
@@ -39,7 +41,9 @@ export function restoreProblems(
   const isTaken = (node: string) =>
     !isKept(node) && (catalog.node(node) !== undefined || saved.absentNodes.has(node));
   const shifted = (clusterMs: number | null) => (clusterMs === null ? null : clusterMs + shiftMs);
-  for (const row of newestRows(state)) if (!isKept(row.subject.node)) end(change, row, momentOf(change), '');
+  yield* forEachSliced(newestRows(state), (row) => {
+    if (!isKept(row.subject.node)) end(change, row, momentOf(change), '');
+  });
   // Restore the list of a service's failed and deregistered instances only if the problem of that service is
   // restored too, which is when the service has no stored problem now.
   for (const [name, removed] of saved.removedInstances)
@@ -48,6 +52,7 @@ export function restoreProblems(
     const { node, serviceName } = row.subject;
     if (node === '' ? state.problems.get('')?.has(serviceName) : !isTaken(node)) continue;
     if (row.ended !== null) continue;
+    yield;
     const earlier = state.earlierProblems.get(row.id);
     if (earlier !== undefined) deleteRow(state, earlier);
     put(change, {
@@ -71,9 +76,13 @@ export function restoreProblems(
       state.absentNodes.set(node, { ...absent, missingClusterMs: shifted(absent.missingClusterMs) });
   }
   endRemovedFleetChecks(change, saved);
+  yield;
   const names = [
     ...catalog.takeChanges().services,
     ...rowsOf(state, '').map(({ subject }) => subject.serviceName),
   ];
-  for (const name of new Set(names)) updateService(change, name);
+  for (const name of new Set(names)) {
+    yield;
+    updateService(change, name);
+  }
 }

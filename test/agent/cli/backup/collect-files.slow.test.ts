@@ -26,9 +26,9 @@ test('a backup takes a file of an applied receiver only if the server allows it 
     return collectFiles(host, withAppliedFiles(configuration, applied), new Terminal());
   };
 
-  const { files, leftOut, requirements } = await collectWith(['file']);
+  const { files, unread, requirements } = await collectWith(['file']);
   expect(files.flatMap(({ content }) => content?.toString() ?? [])).toEqual(['url', 'beat']);
-  expect(leftOut).toEqual([expect.stringContaining('shadow: EACCES')]);
+  expect(unread).toEqual([expect.stringContaining('shadow: EACCES')]);
   expect(requirements).toContainEqual({
     kind: 'file',
     name: `${home}/shadow`,

@@ -21,7 +21,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { packTar, unpackTar } from 'modern-tar';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Accounts } from '../../../../agent/cli/backup/accounts.ts';
-import { loadArchive } from '../../../../agent/cli/backup/saved-snapshot.ts';
+import { loadArchive } from '../../../../agent/cli/backup/saved-state.ts';
 import {
   type Backup,
   packBackup,

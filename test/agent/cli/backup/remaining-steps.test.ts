@@ -7,7 +7,6 @@ import { FilePlan } from '../../../../agent/cli/backup/file-plan.ts';
 import { remainingSteps } from '../../../../agent/cli/backup/remaining-steps.ts';
 import { RestoredFiles } from '../../../../agent/cli/backup/restored-files.ts';
 import type { Backup } from '../../../../proto/runtime/store/backup-file.ts';
-import { emptyState } from '../../../../server/state/fsm/state.ts';
 import { freePort } from '../../../ports.ts';
 import { Terminal } from '../harness.ts';
 
@@ -69,9 +68,7 @@ test('a restore brings back what subscribers, receivers and watches use, and nam
 
   rmSync(home, { recursive: true });
   save(installed);
-  const row = { offset: 0, pendingProblems: 0, warnAfterMs: null, wait: null };
-  const cursors = new Map(['pager', 'archive'].map((name) => [name, row]));
-  const steps = () => remainingSteps(backup, { ...emptyState('log'), cursors }, { configDir }, io);
+  const steps = () => remainingSteps(backup, ['pager', 'archive'], { configDir }, io);
   expect((await steps()).FilesNotRestored).toContain(`${home}/subscribers/pager`);
   await new RestoredFiles().write(await FilePlan.of({ backup, configDir, flags: {}, keepsConfig: false }));
   for (const [name, text] of Object.entries(saved)) expect(readFileSync(join(home, name), 'utf8')).toBe(text);

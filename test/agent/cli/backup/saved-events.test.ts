@@ -1,37 +1,80 @@
+import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { downloadEvents, eventsIn } from '../../../../agent/cli/backup/saved-events.ts';
 import type { Api } from '../../../../agent/cli/http-api.ts';
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, at) => from + at);
 const gaps = [{ from: 1_501, to: 9_000, reason: 'restored' }];
-const log = { logId: 'log', first: 3, last: 11_500, wallMs: 0, gaps, hours: [] };
-const all = [...range(3, 1_500), ...range(9_001, 11_500)];
+const log = { logId: 'log', first: 1, last: 11_500, wallMs: 0, gaps, hours: [] };
+const all = [...range(1, 1_500), ...range(9_001, 11_500)];
+const Output = 'one\u2028line\n';
 
-/** The server has written further events since the snapshot. */
-async function saved(read: (offsets: number[]) => number[]) {
-  const json = async (_: string, { after, limit }: Record<string, string>) =>
-    read([...all, 11_501].filter((offset) => offset > Number(after)))
-      .slice(0, Number(limit))
-      .map((Offset) => ({ Offset, Output: 'one\u2028line\n' }));
-  const { bytes, warning } = await downloadEvents({ json } as unknown as Api, log);
-  const offsets: number[] = [];
-  for await (const { Offset, Output } of eventsIn(bytes))
-    if (Output === 'one\u2028line\n') offsets.push(Offset);
-  return { offsets, warning };
+interface Server {
+  /** Retention has removed the events up to here since the snapshot. */
+  readonly trimmedTo?: number;
+  /** The disk has lost the events up to here. */
+  readonly lostTo?: number;
+  mayRead?(offset: number): boolean;
+  /** The server stops during this request. */
+  readonly stopsAt?: number;
+  readonly bytesMax?: number;
 }
 
-test('all events up to the snapshot come back in order, around a gap', async () => {
-  expect(await saved((offsets) => offsets)).toEqual({ offsets: all, warning: '' });
+/** Answers like `/v1/events`. The server has written a further event since the snapshot. */
+async function saved({
+  trimmedTo = 0,
+  lostTo = 0,
+  mayRead = () => true,
+  stopsAt = Infinity,
+  bytesMax,
+}: Server) {
+  let requests = 0;
+  const download = async (_: string, query: Record<string, string>) => {
+    const [after, limit] = [Number(query.after), Number(query.limit)];
+    if (++requests > stopsAt) throw new Error('connection refused');
+    if (requests === stopsAt || after < lostTo)
+      return Readable.from([Buffer.from(`{"Position":${after}}\n`)]);
+    const offsets = [...all, 11_501].filter(
+      (offset) => offset > Math.max(after, trimmedTo) && mayRead(offset),
+    );
+    const records = [
+      ...(after > 0 && after < trimmedTo ? [{ Gap: { From: after + 1, To: trimmedTo, Reason: '' } }] : []),
+      // Evidence may look like a record of a gap.
+      ...offsets
+        .slice(0, limit)
+        .map((Offset) => ({ Offset, Output, Evidence: Offset === 9_500 && { Gap: 1 } })),
+      { Position: offsets[limit - 1] ?? 11_501 },
+    ];
+    return Readable.from(records.map((record) => Buffer.from(`${JSON.stringify(record)}\n`)));
+  };
+  const { bytes, count, ...texts } = await downloadEvents({ download } as unknown as Api, log, bytesMax);
+  const events = await Array.fromAsync(eventsIn(bytes));
+  expect(events.filter((event) => event.Output === Output)).toHaveLength(count);
+  return { offsets: events.map(({ Offset }) => Offset), ...texts };
+}
+
+test.each<[string, Server, number, string]>([
+  ['has all, around a gap', {}, 0, ''],
+  ['removes old events meanwhile', { trimmedTo: 700 }, 700, ''],
+  ['removes its very first events meanwhile', { trimmedTo: 20 }, 20, ''],
+  ['has lost old events', { lostTo: 100 }, 500, '500 of 4000 events: no running server has event 2'],
+  ['stops', { stopsAt: 3 }, 9_500, '2000 of 4000 events: connection refused'],
+  [
+    'hides events from the token',
+    { mayRead: (offset) => offset % 7 !== 0 },
+    11_500,
+    '4000 of 4000 events: the token may not read all events',
+  ],
+])('the events in the backup of a server that %s', async (_, server, after, lacking) => {
+  expect(await saved(server)).toEqual({ offsets: all.filter((offset) => offset > after), lacking, note: '' });
 });
 
-test('old events that the server lacks do not cost the newer ones', async () => {
-  const { offsets, warning } = await saved((each) => (each[0]! < 100 ? [] : each));
-  expect(offsets).toEqual(all.filter((offset) => offset > 500));
-  expect(warning).toContain('only the newest 3500 of 3998 events');
-});
-
-test('a token that reads only some events gets a backup without any, and is told', async () => {
-  const { offsets, warning } = await saved((each) => each.filter((offset) => offset % 7 !== 0));
-  expect(offsets).toEqual([]);
-  expect(warning).toContain('the token may not read them all');
+test('the limit of a backup leaves old events out, but does not make it incomplete', async () => {
+  const { offsets, lacking, note } = await saved({ bytesMax: 8_000 });
+  expect(offsets.length).toBeGreaterThan(0);
+  expect(offsets).toEqual(all.slice(-offsets.length));
+  expect([lacking, note]).toEqual([
+    '',
+    expect.stringContaining(`the newest ${offsets.length} of 4000 events`),
+  ]);
 });

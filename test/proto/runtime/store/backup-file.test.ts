@@ -13,3 +13,10 @@ test.each([
   );
   await expect(unpackBackup(gzipSync(tar))).rejects.toThrow(advice);
 });
+
+test('another gzip file is refused by its start, without reading the rest', async () => {
+  const other = gzipSync(Buffer.alloc(4 * 1024 * 1024, 'log line\n'));
+  await expect(unpackBackup(other.subarray(0, -100))).rejects.toThrow(
+    'this is not a file of `rollcall backup`',
+  );
+});

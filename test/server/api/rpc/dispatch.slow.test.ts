@@ -272,12 +272,15 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'silence.list': [readers, {}],
   'silence.put': [[...operators, 'agent'], { silence }],
   'silence.remove': [operators, { id: 'of another' }],
+  'snapshot.compare': [managers, { id: 'x' }],
   'snapshot.read': [
     servers,
     { meta: { index: 1, term: 1, membership: membershipOf([]), membershipIndex: 0 }, position: 0 },
   ],
   'snapshot.restore': [managers, { step: 'begin', id: 'x' }],
+  'snapshot.restoreUpload': [managers, { id: 'x' }],
   'snapshot.save': [managers, { stale: false }],
+  'snapshot.upload': [managers, { id: 'x', number: 1, records: new Uint8Array(1) }],
   status: [anyone, {}],
   'status.full': [validTokens.filter((who) => !who.startsWith('anonymous')), {}],
 };

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import { commandLevels } from '../../../../proto/version.ts';
 import { Change } from '../../../../server/state/fsm/change.ts';
 import type { CommandBody } from '../../../../server/state/fsm/command.ts';
@@ -15,7 +16,7 @@ function copyOf({ fsm }: FsmHarness): State {
 
 function replace({ fsm }: FsmHarness, taken: State): Change {
   const change = new Change(fsm.state, fsm.state.index + 1, fsm.state.events.wallMs);
-  restoreSnapshot(change, taken);
+  runAtOnce(restoreSnapshot(change, taken));
   return change;
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
 import { Change } from '../../../../../server/state/fsm/change.ts';
 import { restoreSnapshot } from '../../../../../server/state/fsm/restore-snapshot.ts';
 import { FsmHarness } from '../../../fsm-harness.ts';
@@ -40,7 +41,7 @@ test('a restore adds notices within the limit, and does not reopen one that has 
   put(harness, 'n0', 1, 2_000);
   put(harness, 'old', 0, 1_000);
   const { state } = harness.fsm;
-  restoreSnapshot(new Change(state, state.index + 1, harness.wallMs), withNotices(50).fsm.state);
+  runAtOnce(restoreSnapshot(new Change(state, state.index + 1, harness.wallMs), withNotices(50).fsm.state));
   expect(state.customerNotices.size).toBe(50);
   expect(state.customerNotices.get('n0')?.endWallMs).toBe(2_000);
 });
