@@ -96,9 +96,9 @@ export function endKindOf(alerts: readonly ToldAlert[]): NotificationKind {
 
 /**
  * Returns what the notification about `root` names as affected, as far as the receiver's routes select it. A
- * receiver that selects the root itself reads of the problems that the root has caused, and of a failed
- * host's services. Any other receiver reads why it is told: of all its problems that the root holds back or
- * cuts off.
+ * receiver that selects the root itself reads of the problems that the root has caused, of a failed
+ * host's services, and of the targets that are cut off. Any other receiver reads why it is told: of all its
+ * problems that the root holds back or cuts off.
  */
 function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[] {
   const { state, config } = pass.input;
@@ -113,8 +113,15 @@ function standsFor(pass: Pass, receiver: string, root: Problem): ProblemSubject[
   const selected = subjects.filter(isSelected);
   const hosts = new Set(selected.flatMap(({ node, check }) => (check === '' ? node : [])));
   const own = root.kind === 'node' ? instancesLostWith(state, root) : [];
+  const targets = selected.flatMap((each) =>
+    state.applied.targets.has(each.node) ? { ...each, check: '' } : [],
+  );
   const all = isSelected(forRoutes(state, root))
-    ? [...own.map((each) => ({ ...each, node: '' })), ...held.filter((each) => isCausedBy(state, each, root))]
+    ? [
+        ...own.map((each) => ({ ...each, node: '' })),
+        ...targets,
+        ...held.filter((each) => isCausedBy(state, each, root)),
+      ]
     : [...held, ...selected, ...instances.filter((each) => !hosts.has(each.node) && isSelected(each))];
   // The check or instance of a service says more than the whole service.
   const named = new Set(all.flatMap(({ node, serviceName }) => (node === '' ? [] : serviceName)));

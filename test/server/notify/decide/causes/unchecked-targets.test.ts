@@ -35,6 +35,8 @@ function named(run: Teams): string[] {
 test.each<[string, Hosts]>([
   ['its only host', { a: {} }],
   ['three hosts', { a: {}, b: {}, c: {} }],
+  ['a remote host', { a: { site: '' } }],
+  ['a site', { a: { site: 'lisbon' } }],
   ['two sites', { a: { site: 'lisbon' }, b: { site: 'porto' } }],
 ])('after the messages about %s', (_, hosts) => {
   const run = checkedFrom(hosts);
