@@ -24,7 +24,7 @@ export interface ReceiverStatus {
    * resolved yet.
    */
   readonly openIncidents: number;
-  /** Whether the receiver counts as reachable. It becomes false after several failed attempts in a row. */
+  /** Whether the receiver counts as reachable. In the API, that ends with the first failed attempt. */
   readonly reachable: boolean;
   /** Why the last attempt failed; '' after a success. */
   readonly lastError: string;

@@ -109,10 +109,12 @@ export function startLeaderMonitor(
       .map(({ refused }) => new Map(refused).get(destinationName({ name })) ?? '');
     if (reason !== '' && !others.includes('')) return { ...status, reachable: false, lastError: reason };
     const failure = delivery.health.get(name)?.lastFailure;
-    if (!failure || waiting > 0) return status;
+    if (!failure) return status;
+    // A receiver that rejects a message, or asks for a short pause, has answered.
     const isLasting = findOpenWarning(leader.state(), { kind: 'delivery', subject: name }) !== undefined;
-    const reachable = status.reachable && !(isLasting && failure.kind === 'retry');
-    return { ...status, reachable, lastError: failure.reason };
+    const hasAnswered = failure.kind === 'rejected' || (failure.afterMs !== undefined && !isLasting);
+    const lastError = (waiting > 0 && status.lastError) || failure.reason;
+    return { ...status, reachable: status.reachable && hasAnswered, lastError };
   };
   return { delivery, heartbeatError: () => heartbeatError, withFailures };
 }

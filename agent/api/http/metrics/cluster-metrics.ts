@@ -195,7 +195,7 @@ async function notificationMetrics(rpc: Rpc): Promise<Metric[]> {
     ),
     gauge(
       'rollcall_receiver_reachable',
-      '0 if several attempts in a row to deliver to this receiver have failed, and otherwise 1.',
+      '0 if the last attempt to deliver to this receiver has failed, and otherwise 1.',
       perReceiver(({ Reachable }) => (Reachable ? 1 : 0)),
     ),
   ];

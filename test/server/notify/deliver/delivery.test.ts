@@ -216,6 +216,31 @@ test('a new leader keeps the heartbeat off until a receiver that rejects everyth
 });
 
 test.each([
+  [{ kind: 'retry', reason: 'no answer within 10s' }, false],
+  [{ kind: 'retry', reason: 'HTTP 429', afterMs: 5_000 }, true],
+  [{ kind: 'rejected', reason: 'HTTP 400' }, true],
+] as const)(
+  'after one attempt with the result %j, the receiver is reachable: %s',
+  async (result, Reachable) => {
+    const { cluster, leader, receivers } = await startServers(1, (made) =>
+      made.configure({ receivers: [webhook('ops')] }),
+    );
+    // The second attempt never ends.
+    receivers.answer = () => (receivers.received.length === 1 ? result : new Promise(() => {}));
+    await until(
+      cluster,
+      leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+    );
+    await cluster.settle(10_000);
+    const status = await until(cluster, leader.rpc.call('GET /v1/notify/status', forwarded()));
+    expect(status.Receivers[0]).toMatchObject({
+      Reachable,
+      LastError: expect.stringContaining(result.reason),
+    });
+  },
+);
+
+test.each([
   ['is unreachable', { reason: 'connection refused' }],
   ['has a revoked token', { reason: 'HTTP 401', unauthorized: true }],
   ['asks for a long pause', { reason: 'HTTP 429', afterMs: 300_000 }],
