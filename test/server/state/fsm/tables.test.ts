@@ -160,6 +160,7 @@ function filled(): FsmHarness {
     statusKeys: ['title'],
     fromPage: [],
     toPage: ['ops'],
+    choices: [{ name: 'ops', destination: '1a2b3c4d', choice: 'defaults' }],
     author: { by: 'ann', marks: [] },
     after: harness.fsm.state.appliedRevision,
     datacenter: 'dc1',
