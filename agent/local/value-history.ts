@@ -110,9 +110,11 @@ export class ValueHistory {
     const key = `${check}\n${name}`;
     const wallMs = this.#clock.wallMs();
     const values = this.#values[owner];
-    if (!values.has(key) && !this.#hasRoom(owner, wallMs)) return;
+    // This also marks the series as recently used.
+    const stored = values.get(key);
+    if (stored === undefined && !this.#hasRoom(owner, wallMs)) return;
     const latest = { unit, warning, critical, last: value };
-    const known = values.get(key) ?? {
+    const known = stored ?? {
       check,
       name,
       latest,
@@ -127,7 +129,7 @@ export class ValueHistory {
       (status !== 'critical' && violatesRange(value, critical));
     known.latest = latest;
     known.measuredWallMs = wallMs;
-    values.set(key, known);
+    if (stored === undefined) values.set(key, known);
     for (const ring of known.rings) ring.add(wallMs, value);
   }
 

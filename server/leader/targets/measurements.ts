@@ -6,7 +6,8 @@
 import { isExpected } from '../../../proto/errors.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
 import { forEachSliced } from '../../../proto/runtime/slices/lists.ts';
-import { runSliced, runStep, type Work } from '../../../proto/runtime/slices/scheduler.ts';
+import { runSliced, type Work } from '../../../proto/runtime/slices/scheduler.ts';
+import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth, targetCheckId } from '../../../proto/schema/constants.ts';
@@ -109,8 +110,9 @@ export class TargetMeasurements {
       for (let next = 0; next < ids.length;) {
         const checks = ids.slice(next, next + checksPerCall);
         const params = { node, checks, outputMax: 0, withMeasurements: true };
-        // The leader's own agent answers without I/O, so only the time budget lets other work run in between.
-        const answer = await runStep(clock, () => localRpc.call('agent.results', params));
+        // The leader's own agent answers without I/O. Without a pause, its answers would block the leader.
+        if (next > 0) await sleep(clock, 1);
+        const answer = await localRpc.call('agent.results', params);
         for (const result of answer.results) if (checks.includes(result.id)) results.set(result.id, result);
         // An answer that has reached its size limit ends early.
         next += checks.indexOf(answer.results.at(-1)?.id ?? '') + 1 || checks.length;

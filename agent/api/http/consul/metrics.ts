@@ -3,8 +3,8 @@
  * `format=prometheus` as text.
  */
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
-import { filterSliced } from '../../../../proto/runtime/slices/lists.ts';
-import { runSliced, runStep } from '../../../../proto/runtime/slices/scheduler.ts';
+import { filterSliced, forEachSliced } from '../../../../proto/runtime/slices/lists.ts';
+import { runSliced, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import { joinedByName, type Metric, type MetricValue } from '../metrics/metric.ts';
 import { prometheusText, prometheusType } from '../metrics/prometheus-text.ts';
 import type { ApiRequest } from '../request.ts';
@@ -64,16 +64,20 @@ async function metrics(request: ApiRequest, context: RouteContext): Promise<ApiR
     request.get('format') === 'prometheus' ||
     /openmetrics|text\/plain; ?version=/.test(request.header('accept'));
   if (isPrometheus) return textOf(found, context);
-  const Gauges = await runStep(context.clock, () =>
-    found.flatMap(({ name, values }) => {
-      const Name = name.replaceAll('_', '.');
-      return values.map(({ labels, value }) => ({ Name, Value: value, Labels: labels }));
-    }),
-  );
+  const Gauges = await runSliced(context.clock, gaugesOf(found));
   // Format the timestamp as Go does.
   const [date, time] = new Date(context.clock.wallMs()).toISOString().split(/[T.]/);
   const Timestamp = `${date} ${time} +0000 UTC`;
   return json({ Timestamp, Gauges, Points: [], Counters: [], Samples: [] });
+}
+
+function* gaugesOf(metrics: readonly Metric[]): Work<ApiMetrics['Gauges']> {
+  const gauges: Array<ApiMetrics['Gauges'][number]> = [];
+  for (const { name, values } of metrics) {
+    const Name = name.replaceAll('_', '.');
+    yield* forEachSliced(values, ({ labels, value }) => gauges.push({ Name, Value: value, Labels: labels }));
+  }
+  return gauges;
 }
 
 async function textOf(metrics: readonly Metric[], { clock }: RouteContext): Promise<ApiResponse> {

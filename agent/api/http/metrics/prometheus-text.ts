@@ -7,6 +7,7 @@ import type { Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { Metric, MetricValue } from './metric.ts';
 
 export const prometheusType = 'text/plain; version=0.0.4; charset=utf-8';
+const linesPerStep = 1_000;
 
 /**
  * Cache of each metric's text. It pays off because the largest metric, `rollcall_node_up`, remains the same
@@ -34,7 +35,13 @@ function* metricText({ name, help, type, values }: Metric): Work<string> {
     const series = labelsText(labels);
     lines.set(series, `${name}${series} ${numberText(value)}\n`);
   });
-  return `# HELP ${name} ${escaped(help, /[\\\n]/g)}\n# TYPE ${name} ${type}\n${[...lines.values()].join('')}`;
+  let text = `# HELP ${name} ${escaped(help, /[\\\n]/g)}\n# TYPE ${name} ${type}\n`;
+  const all = [...lines.values()];
+  for (let start = 0; start < all.length; start += linesPerStep) {
+    text += all.slice(start, start + linesPerStep).join('');
+    yield;
+  }
+  return text;
 }
 
 function labelsText(labels: MetricValue['labels']): string {
