@@ -128,6 +128,7 @@ function pathsOf(home: string): Record<string, string> {
     '/etc/': `${home}/other-etc/`,
     '/var/lib/rollcall': `${home}/data`,
     '/var/backups': `${home}/backups`,
+    '/var/log/': `${home}/logs/`,
     '/usr/local/bin': `${home}/bin`,
     '/root/': `${home}/root/`,
   };
