@@ -148,6 +148,7 @@ export class Consensus {
         events,
         fsm,
         origin: { clusterId: identity.clusterId, nodeId: id },
+        hasHalted: (): boolean => raftNode.halted !== null,
       },
       newest === null
         ? { index: 0, membership: origin }

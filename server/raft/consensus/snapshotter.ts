@@ -1,6 +1,6 @@
 /**
- * Takes a snapshot when the log has grown, when an upgrade is finalized, and when the server stops. Fetches one
- * from the leader when this server is too far behind.
+ * Takes a snapshot when the log has grown, when an upgrade is finalized, and when the server stops. A quiet
+ * server takes one sooner. Fetches one from the leader when this server is too far behind.
  *
  * A snapshot is stored only after all earlier events are durable. Otherwise a server that starts from it
  * could lack events.
@@ -10,6 +10,7 @@ import { assert } from '../../../proto/assert.ts';
 import { ExpectedError, isExpected, messageOf } from '../../../proto/errors.ts';
 import type { Entry, ServerId, SnapshotMeta } from '../../../proto/raft/raft.ts';
 import type { Rpc } from '../../../proto/rpc/rpc.ts';
+import type { Clock, Timer } from '../../../proto/runtime/host.ts';
 import type { Logger } from '../../../proto/runtime/logger.ts';
 import type { SnapshotHeader } from '../../../proto/runtime/store/snapshot-file.ts';
 import { plainSizeOf } from '../../../proto/runtime/store/snapshot-piece.ts';
@@ -26,10 +27,13 @@ export interface SnapshotterPorts {
   readonly log: Pick<RaftLogStore, 'compactTo' | 'installSnapshot' | 'write'>;
   readonly events: Pick<EventLog, 'flushed' | 'reset'>;
   readonly fsm: Fsm;
+  readonly clock: Clock;
   readonly logger: Logger;
   /** The ids of the cluster and of this server, which are written into the header of each snapshot. */
   readonly origin: { readonly clusterId: string; readonly nodeId: string };
   rpc(server: ServerId): Rpc;
+  /** After a fault, the state may be half changed. */
+  hasHalted(): boolean;
 }
 
 export interface SnapshotLimits {
@@ -70,6 +74,12 @@ const scalesFrom = { entriesMax: 16 * 1024 * 1024, bytesMax: 128 * 1024 * 1024 }
  */
 const timesWeight = 10;
 
+/**
+ * After a crash, a server applies all entries since its snapshot again before it can notify. So it takes a
+ * snapshot at a share of `entriesMax`, if it has time for that: fewer than `entries` within `ms`.
+ */
+const quiet = { share: 1 / 8, entries: 100, ms: 5_000 };
+
 /** Size and timeout of one `snapshot.read` response. */
 const chunkBytes = 256 * 1024;
 const chunkTimeoutMs = 30_000;
@@ -89,6 +99,7 @@ export class Snapshotter {
   /** Cancels the current or queued fetch. */
   #fetching: AbortController | null = null;
   #stopped = false;
+  #quietTimer: Timer | null = null;
 
   constructor(ports: SnapshotterPorts, membership: IndexedMembership, limits: Partial<SnapshotLimits> = {}) {
     this.#ports = ports;
@@ -103,6 +114,7 @@ export class Snapshotter {
   /** Cancels any fetch, and waits until the snapshot in progress has finished. */
   async stop(): Promise<void> {
     this.#stopped = true;
+    this.#quietTimer?.cancel();
     this.#fetching?.abort(new ExpectedError('STOPPING'));
     await this.#work;
   }
@@ -133,6 +145,20 @@ export class Snapshotter {
     // The migrated state is stored at once, or with the next entry if another snapshot is being taken.
     if (results.some(({ result }) => result?.kind === 'level.raise')) this.#entries = Infinity;
     if (this.#entries >= this.#limit('entriesMax') || this.#bytes >= this.#limit('bytesMax')) this.take();
+    else this.#takeWhenQuiet();
+  }
+
+  #takeWhenQuiet(): void {
+    const isDue = () =>
+      this.#entries >= quiet.share * Math.max(defaults.entriesMax, this.#limit('entriesMax'));
+    if (this.#quietTimer !== null || this.#stopped || !isDue()) return;
+    const before = this.#entries;
+    this.#quietTimer = this.#ports.clock.after(quiet.ms, () => {
+      this.#quietTimer = null;
+      if (this.#ports.hasHalted()) return;
+      if (isDue() && this.#entries - before < quiet.entries) this.take();
+      else this.#takeWhenQuiet();
+    });
   }
 
   /** Takes a snapshot now, unless one is being taken or fetched. */

@@ -5,6 +5,7 @@ import type { Rpc } from '../../../../proto/rpc/rpc.ts';
 import { Snapshotter } from '../../../../server/raft/consensus/snapshotter.ts';
 import { SnapshotStore } from '../../../../server/raft/storage/snapshot-store.ts';
 import type { Fsm } from '../../../../server/state/fsm/fsm.ts';
+import { VirtualClock } from '../../../sim/machine/clock.ts';
 import { SimDisk } from '../../../sim/machine/disk.ts';
 import { SeededRandom } from '../../../sim/machine/random.ts';
 import { silent } from '../../fakes.ts';
@@ -13,9 +14,13 @@ import { FsmHarness, membershipOf } from '../../fsm-harness.ts';
 const membership = { index: 0, membership: membershipOf(['id-s1']) };
 
 let calls: string[];
+let clock: VirtualClock;
+let hasHalted: boolean;
 
 beforeEach(() => {
   calls = [];
+  clock = new VirtualClock();
+  hasHalted = false;
 });
 
 /** A snapshotter with its own disk. The other parts record their calls. */
@@ -42,6 +47,8 @@ async function make(fsm: Fsm, from?: Snapshotter, limits = {}) {
         reset: async ({ last }) => void calls.push(`reset events to ${last}`),
       },
       fsm,
+      clock,
+      hasHalted: () => hasHalted,
       logger: silent,
       origin: { clusterId: 'cluster', nodeId: 'node' },
       rpc: () => ({ call }) as unknown as Rpc,
@@ -82,6 +89,24 @@ test('a snapshot is taken when the log has grown: events are flushed, the file i
   await snapshotter.stop();
   expect(calls).toEqual(['events on disk', 'compact to 3']);
   expect(snapshots.newest?.header).toMatchObject({ lastOffset: 3, clusterId: 'cluster', meta: { index: 3 } });
+});
+
+test.each([
+  ['takes a snapshot early when it is quiet', 2_048, 19, false, true],
+  ['takes none while it is busy', 2_048, 100, false, false],
+  ['takes none for a short log', 1_000, 19, false, false],
+  ['takes none after a fault', 2_048, 0, true, false],
+])('a server %s', async (_, entries, perSecond, isHalted, isTaken) => {
+  const { snapshotter } = await make(filledHarness().fsm);
+  const entry = { index: 3, term: 1, kind: 'noop' as const, data: new Uint8Array() };
+  snapshotter.applied(Array(entries).fill(entry));
+  hasHalted = isHalted;
+  for (let second = 0; second < 30; second++) {
+    snapshotter.applied(Array(perSecond).fill(entry));
+    await clock.settleFor(1_000);
+  }
+  await snapshotter.stop();
+  expect(calls).toEqual(isTaken ? ['events on disk', 'compact to 3'] : []);
 });
 
 test.each([
