@@ -67,7 +67,8 @@ const folderOf: Readonly<Record<string, RegExp>> = {
 };
 
 /** The steps of an upgrade use the tables, and these files above the tables use the steps. */
-const usesUpgrade = /^server\/state\/fsm\/(fsm|command|restore-snapshot)\.ts server\/state\/upgrade\//;
+const usesUpgrade =
+  /^server\/state\/fsm\/(fsm|command|snapshot|restore-snapshot)\.ts server\/state\/upgrade\//;
 
 const cores = /^(agent\/gossip\/core|server\/raft\/core|server\/state\/(fsm|catalog|upgrade))\//;
 

@@ -6,7 +6,7 @@ import { withoutMiddle } from '../../proto/text/shorten.ts';
 import { causeLength } from '../../proto/wording/check-output.ts';
 import { dataSize } from '../state/catalog/data-size.ts';
 import { inFairOrder } from '../state/fsm/fair-order.ts';
-import type { Incident, ToldAlert } from '../state/fsm/notify/table.ts';
+import type { Incident, ToldAlert } from '../state/fsm/notify/incidents.ts';
 import { fittingLabels } from '../state/fsm/problems/subject.ts';
 import type { Alert } from './notification.ts';
 

@@ -15,7 +15,7 @@ import type { EventLog } from '../events/event-log.ts';
 import { stepsAfter } from '../state/fsm/cluster/clock.ts';
 import type { CommandBody } from '../state/fsm/command.ts';
 import { ruleOf } from '../state/fsm/former-rules.ts';
-import { type RecordBatch, withMovedRecords } from '../state/fsm/notify/table.ts';
+import { type NotifyBatch, withMovedRows } from '../state/fsm/notify/rows.ts';
 import { keepsEachAcknowledgement } from '../state/fsm/problems/acknowledgements.ts';
 import type { State } from '../state/fsm/state.ts';
 import { namesFiles } from './applied/destinations.ts';
@@ -26,6 +26,7 @@ import type { Attempt, Outbox } from './deliver/outbox.ts';
 import { traitsOf } from './deliver/receiver-traits.ts';
 import type { NotifyPorts, Receiver } from './notification.ts';
 import { type Now, never } from './now.ts';
+import { hasGoneReceiver } from './records/receivers.ts';
 import { WrittenAlerts } from './records/written-alerts.ts';
 import { notificationOf } from './word/render.ts';
 
@@ -176,7 +177,11 @@ export class Dispatcher {
   }
 
   get #isOutdated(): boolean {
-    return this.#rulesChangedMs !== null || this.#isStateReplaced;
+    return this.#rulesChangedMs !== null || this.#isStateReplaced || this.#hasGoneReceiver;
+  }
+
+  get #hasGoneReceiver(): boolean {
+    return hasGoneReceiver(this.#ports.state(), this.#now());
   }
 
   /**
@@ -204,11 +209,11 @@ export class Dispatcher {
     // Answers keep arriving meanwhile, and a new decider knows only those that are saved.
     while (old?.hasChanges && !this.#stopped.signal.aborted) await this.#save(old, old.takeChanges());
     if (this.#stopped.signal.aborted) return;
-    const kept = old === null ? new Map() : this.#outboxesToKeep(old, config);
+    const kept = old === null ? new Map() : this.#outboxesToKeep(old, config, receivers);
     const isSame = kept.size === receivers.length && isDeepStrictEqual(config, this.#config);
     this.#config = config;
     this.#receivers = new Map(receivers.map((receiver) => [receiver.name, receiver]));
-    if (isSame && !this.#isStateReplaced) return;
+    if (isSame && !this.#isStateReplaced && !this.#hasGoneReceiver) return;
     const { state, random, events } = this.#ports;
     this.#records = state().notify;
     this.#loadedIndex = state().index + state().indexOffset;
@@ -222,7 +227,7 @@ export class Dispatcher {
         isConfirmed: ({ node }) => this.#ports.hasComparedAll?.(node) ?? false,
         isRechecked: this.#rechecks?.isDone.bind(this.#rechecks),
         random: () => random.unit(),
-        onUnknownReceiver: (name) => this.#warn(name, unknownReceiver, 'failed'),
+        onUnknownReceiver: (name) => this.#warn(name, unknownReceiver),
       },
       this.#now(),
     );
@@ -230,38 +235,43 @@ export class Dispatcher {
   }
 
   /** A receiver that may have been corrected gets a new queue, so that it is tried again at once. */
-  #outboxesToKeep({ deliveries }: Decider, config: NotifyConfig): Map<string, Outbox> {
+  #outboxesToKeep(
+    { deliveries }: Decider,
+    config: NotifyConfig,
+    made: readonly Receiver[],
+  ): Map<string, Outbox> {
     const before = new Map(this.#config.receivers.map((each) => [each.name, each]));
     const unchanged = config.receivers.filter(
-      (each) =>
+      (each, at) =>
         isDeepStrictEqual(each, before.get(each.name)) &&
+        isDeepStrictEqual(made[at]!.places, this.#receivers.get(each.name)!.places) &&
         (deliveries.outboxes.get(each.name)!.lastError === '' || !namesFiles(each)),
     );
     return new Map(unchanged.map(({ name }) => [name, deliveries.outboxes.get(name)!]));
   }
 
   /** Writes changes of the notification state to Raft. Returns false if there was nothing to save. */
-  async #save(decider: Decider, batches: Iterable<RecordBatch> | null): Promise<boolean> {
+  async #save(decider: Decider, batches: Iterable<NotifyBatch> | null): Promise<boolean> {
     if (batches === null) return false;
     for (const batch of batches) await this.#write(batch);
     decider.deliveries.saved();
     return true;
   }
 
-  async #write(batch: RecordBatch): Promise<void> {
+  async #write(batch: NotifyBatch): Promise<void> {
     const { signal } = this.#stopped;
-    for (const { name, Suppressed, To } of batch.announcements) {
+    for (const { name, Suppressed, To } of batch.updates) {
       const known = this.#ports.state().announced.get(name);
       if (known?.To === To && known.Suppressed !== Suppressed) this.#ports.onSuppressionChange?.(known.Node);
     }
     while (!signal.aborted) {
       try {
         await this.#ports.propose({
-          kind: 'notify.save',
+          kind: 'notify.store',
           ...batch,
-          put: this.#forPresentState(batch.put),
+          rows: this.#forPresentState(batch.rows),
         });
-        this.#written.note(batch.put, this.#ports.state().notify);
+        this.#written.note(batch.rows, this.#ports.state().notify);
         return;
       } catch (error) {
         // Retry after BUSY, which means that too many writes are waiting at the leader.
@@ -271,11 +281,11 @@ export class Dispatcher {
     }
   }
 
-  #forPresentState(put: RecordBatch['put']): RecordBatch['put'] {
+  #forPresentState(rows: NotifyBatch['rows']): NotifyBatch['rows'] {
     const state = this.#ports.state();
     return state.notify === this.#records
-      ? this.#written.withPositions(put, state.notify)
-      : withMovedRecords(put, stepsAfter(state, this.#loadedIndex));
+      ? this.#written.withPositions(rows, state.notify)
+      : withMovedRows(rows, stepsAfter(state, this.#loadedIndex));
   }
 
   #sendAll(decider: Decider): void {
@@ -303,12 +313,12 @@ export class Dispatcher {
     if (result.kind !== 'delivered') this.#warn(notification.receiver, result.reason);
   }
 
-  #warn(receiver: string, reason: string, command = 'status'): void {
+  #warn(receiver: string, reason: string): void {
     const { clock, logger } = this.#ports;
     if (clock.nowMs() < (this.#nextWarningMs.get(receiver) ?? 0)) return;
     this.#nextWarningMs.set(receiver, clock.nowMs() + warningIntervalMs);
     logger.warn(
-      `receiver ${receiver} did not accept a notification: ${reason}; see \`rollcall notify ${command}\``,
+      `receiver ${receiver} did not accept a notification: ${reason}; see \`rollcall notify status\``,
     );
   }
 

@@ -6,93 +6,15 @@
 import type { Endpoint } from '../../proto/runtime/host.ts';
 import type { NotifyConfig } from '../../proto/schema/notify/config.ts';
 import type { ReceiverConfig } from '../../proto/schema/notify/receivers.ts';
-import type { ResultCause } from '../../proto/schema/result-cause.ts';
 import type { DeliveryResult } from '../../proto/schema/rpc/notify.ts';
 import type { NodeFacts } from '../../proto/wording/problem-title.ts';
+import type { Alert, NotificationKind } from '../state/fsm/notify/notifications.ts';
 
-/** The state of one node, service or check in a notification. */
-export interface Alert {
-  readonly node: string;
-  /** Service id; '' for a node or a check of a node. */
-  readonly service: string;
-  /** Name of the service. In an alert about a whole service, `node` and `check` are ''. */
-  readonly serviceName?: string | undefined;
-  /** Check id; '' for a node. */
-  readonly check: string;
-  /** Display name of the check; '' for a node. */
-  readonly name: string;
-  /**
-   * Status of a check (`critical`, `warning`, `stale`, `passing`) or state of a node (`failed`, `left`,
-   * `alive`).
-   */
-  readonly status: string;
-  /**
-   * Output of the check. For a node, one sentence: why it was declared failed or, after its return, why it
-   * was gone.
-   */
-  readonly output: string;
-  readonly resultCause?: ResultCause | undefined;
-  /** Start of the problem, Unix milliseconds. */
-  readonly sinceWallMs: number;
-  /** End of the problem, Unix milliseconds; null while it lasts. */
-  readonly resolvedWallMs: number | null;
-  /**
-   * Milliseconds since `sinceWallMs` in which the node, service or check was healthy between two failures.
-   * Default: 0.
-   */
-  readonly healthyMs?: number | undefined;
-  /**
-   * True if the text must state no duration, because the servers' clock may be wrong after a boot, or history
-   * was lost.
-   */
-  readonly isDurationUncertain?: boolean | undefined;
-  /**
-   * In the notification that tells that a critical problem has become a warning: for how long it was
-   * critical.
-   */
-  readonly criticalMs?: number | undefined;
-  /** For a whole service, the host under which it is listed and queued. See `hostOfProblem`. */
-  readonly host?: string | undefined;
-  /** Labels of the check, plus the label `datacenter`. */
-  readonly labels: Readonly<Record<string, string>>;
-  /** Offset of the event that this alert is based on, in the event log. */
-  readonly offset: number;
-}
+export { eventLogReceiver } from '../state/fsm/notify/fields.ts';
+export type { Alert, NotificationKind };
 
 /** An alert with the facts that are looked up when its notification is sent. They are not stored. */
 export type ShownAlert = Alert & NodeFacts;
-
-export const notificationKinds = [
-  'firing',
-  /** A reminder: the problem is still open, and the route's `repeat` interval has passed. */
-  'repeat',
-  /**
-   * Some of the problems that were notified together have ended, while others are still open. `alerts` lists
-   * the problems that ended.
-   */
-  'partly_resolved',
-  'resolved',
-  /** A check changes its status too often. */
-  'flapping',
-  'steady',
-  /** Someone has acknowledged the problem; `note` contains that person's name. */
-  'acknowledged',
-  /** A large share of the nodes or checks failed at once. */
-  'outage',
-  /**
-   * One message that replaces many queued notifications. It is used only for receivers that people read, such
-   * as a chat. `alerts` lists the latest state of each node and check.
-   */
-  'summary',
-  /** The sending server cannot reach a quorum. This notification is sent without being saved in Raft. */
-  'quorum_lost',
-  'quorum_back',
-  /** The servers have lost history. `alerts` lists all that is open for the receiver now. */
-  'restored',
-  /** A sample notification sent by `rollcall notify test`. */
-  'test',
-] as const;
-export type NotificationKind = (typeof notificationKinds)[number];
 
 export type Phase = 'firing' | 'acknowledged' | 'resolved';
 
@@ -168,10 +90,9 @@ export interface Notification {
   readonly timezone?: string | undefined;
   /** Mail addresses for which the mail server already accepted this notification in an earlier attempt. */
   readonly accepted?: readonly string[];
+  /** See `QueuedNotification.informedPlaces`. */
+  readonly informedPlaces?: readonly string[] | undefined;
 }
-
-/** The name of the event log as a receiver. No configured receiver can have this name. */
-export const eventLogReceiver = '(events)';
 
 /** Maximum number of alerts that a notification lists. */
 export const alertsMax = 20;
@@ -185,6 +106,8 @@ export interface Receiver {
    * same key. Set for receivers that keep alerts only in memory (Alertmanager).
    */
   readonly refreshMs?: number;
+  /** See `placesOf`. Empty while this server cannot read the receiver's secrets. Default: those of its settings. */
+  readonly places?: readonly string[] | undefined;
   /** Returns the server to which the receiver sends, or undefined for a program. */
   peer?(): Endpoint | undefined;
   /** How long the `resolved` notification keeps being sent again every `refreshMs`, in milliseconds. */
@@ -203,6 +126,7 @@ export interface ReceiverTraits {
   readonly name: string;
   /** Hash of the receiver's destination, such as its URL. Used to recognize a receiver that was renamed. */
   readonly destination?: string;
+  readonly places?: Receiver['places'];
   /** Interval at which open incidents are sent again; null if the receiver does not need that. */
   readonly refreshMs: number | null;
   readonly refreshResolvedMs: number;

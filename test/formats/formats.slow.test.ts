@@ -14,7 +14,11 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * Changes since the previous release that break a rule and are still safe. Each pattern matches lines that the
  * failing test prints. Give the reason in a comment. Empty this list after a release.
  */
-const acceptedChanges: readonly RegExp[] = [];
+const acceptedChanges: readonly RegExp[] = [
+  // Below level 9, `notify.store` is encoded as `notify.save`, whose form in the log is still described.
+  /^Raft command notify\.save: - /,
+  /^Raft command notify\.store: \+ level = /,
+];
 
 const releases = releasesWith('formats.txt');
 const descriptionOf = (release: string) =>

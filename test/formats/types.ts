@@ -40,6 +40,7 @@ import type { PackedRegister } from '../../server/state/fsm/catalog/register-enc
 import type { Body, Command, CommandKind } from '../../server/state/fsm/command.ts';
 import type { StateHead } from '../../server/state/fsm/core-state.ts';
 import type { PackedAlert, PackedBatch } from '../../server/state/fsm/notify/encoding.ts';
+import type { FormerSave } from '../../server/state/upgrade/level-9-notify-format.ts';
 
 type RaftCommands = { [Kind in CommandKind as `Raft command ${Kind}`]: Body<Kind> };
 type RpcMethods = {
@@ -51,7 +52,9 @@ export interface Formats extends RaftCommands, RpcMethods {
   'Raft entry membership': Membership;
   /** As at level 7. Later levels leave out the first value. */
   'Raft entry packed catalog.register': readonly [1, ...PackedRegister];
-  'Raft entry packed notify.save': PackedBatch;
+  /** As below level 9. */
+  'Raft entry packed notify.save': Pick<FormerSave, 'put' | 'announcements'>;
+  'Raft entry packed notify.store': PackedBatch;
   'Raft entry packed member of an incident': PackedAlert;
   'Raft message': RaftMessage;
   'snapshot header': SnapshotHeader;

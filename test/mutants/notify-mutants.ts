@@ -55,8 +55,8 @@ const bugs: readonly Mutant[] = [
     name: 'restore-forgets-incidents',
     bug: 'a restore replaces the records of notifications with older ones',
     file: 'server/state/fsm/notify/table.ts',
-    from: 'return new Map(present);',
-    to: 'return new Map(restored);',
+    from: 'return tablesOf(present);',
+    to: 'return tablesOf(restored);',
   },
 ];
 

@@ -98,9 +98,8 @@ export function startLeaderMonitor(
       ...ofDefinitions,
     ]);
     sender.run(ofServers);
-    const announcements = warningUpdates(leader.state(), leader.notify.config(), leader.clock.wallMs());
-    if (announcements.length > 0)
-      await leader.propose({ kind: 'notify.save', put: [], remove: [], announcements });
+    const updates = warningUpdates(leader.state(), leader.notify.config(), leader.clock.wallMs());
+    if (updates.length > 0) await leader.propose({ kind: 'notify.store', rows: [], receipts: [], updates });
   });
   const withFailures = (status: ReceiverStatus) => {
     const { name, waiting } = status;

@@ -20,11 +20,11 @@ import type { ProgressAnswer } from '../../../proto/schema/rpc/self-monitoring.t
 import { type GossipView, memberWithId } from '../../gossip-view.ts';
 import { PartialDeliveries } from '../../notify/deliver/partial-deliveries.ts';
 import type { DeliveryResult, NotifyPorts } from '../../notify/notification.ts';
-import type { QueuedNotification } from '../../notify/records/records.ts';
 import { notificationOf } from '../../notify/word/render.ts';
 import type { Consensus } from '../../raft/consensus/consensus.ts';
 import type { SkippedEntries } from '../../raft/consensus/skipped-entries.ts';
 import { isEnrolledAgent, verifiedAddress } from '../../state/catalog/verified-address.ts';
+import type { QueuedNotification } from '../../state/fsm/notify/notifications.ts';
 import { type DiskProbe, diskTimeoutMs, slowDiskAdvice } from './disk-probe.ts';
 import type { SentAlarms } from './sent-alarms.ts';
 import { retryPauseMs } from './warning-sender.ts';

@@ -17,7 +17,7 @@ import { refusedPauseMs } from '../../notify/deliver/outbox.ts';
 import { traitsOf } from '../../notify/deliver/receiver-traits.ts';
 import type { NotifyTask } from '../../notify/leader-task.ts';
 import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify/notification.ts';
-import { missedBy } from '../../notify/records/undelivered.ts';
+import { missedBy } from '../../notify/records/missed-alerts.ts';
 import { missedText } from '../../notify/word/missed-text.ts';
 import { notificationOf } from '../../notify/word/render.ts';
 import {

@@ -85,6 +85,7 @@ export class Destinations {
     return {
       // Only the properties of the receiver's type are used, such as `refreshMs`.
       ...(await applied.makeReceiver(config)),
+      places: [],
       async send(notification, signal) {
         if ('reason' in made) made = await make();
         return 'reason' in made

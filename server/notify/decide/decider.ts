@@ -13,19 +13,14 @@ import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import { defaultReceivers } from '../../../proto/schema/notify/routes.ts';
-import {
-  type Incident,
-  incidentKey,
-  type RecordBatch,
-  recordsOf,
-  type ToldAlert,
-} from '../../state/fsm/notify/table.ts';
+import { type Incident, nameOf, type ToldAlert } from '../../state/fsm/notify/incidents.ts';
+import type { NotifyBatch, Position } from '../../state/fsm/notify/rows.ts';
 import { ChangeFeed, noChanges } from '../../state/fsm/problems/change-feed.ts';
 import { Deliveries, type DeliveriesOptions } from '../deliver/deliveries.ts';
 import { alertsMax, eventLogReceiver } from '../notification.ts';
 import { type Now, never } from '../now.ts';
-import { type Position, RecordChanges } from '../records/records.ts';
-import { withCurrentNames } from '../records/renamed-receivers.ts';
+import { tablesFor } from '../records/receivers.ts';
+import { RecordChanges } from '../records/records.ts';
 import { namedIncident } from './incidents/named.ts';
 import { lossMessage, lossMessageClusterMs } from './loss-message.ts';
 import { isBeforeLoss } from './lost-history.ts';
@@ -63,9 +58,8 @@ const pollMs = 1_000;
 export const reviewMs = 300_000;
 
 /**
- * The settings of the event log, and of a receiver that was removed from the configuration and therefore has
- * no routes. The incidents of such a receiver are kept until they end, because the operator may add the
- * receiver again.
+ * The settings of the event log, and of a receiver that this leader lacks while other servers may still have it.
+ * See `records/receivers.ts`.
  */
 const withoutOutbox: Omit<ReceiverInput, 'name'> = {
   refreshMs: null,
@@ -109,16 +103,16 @@ export class Decider {
   /** Loads the notification state that the previous leader saved in Raft, and continues from there. */
   constructor(options: CoreOptions, now: Now) {
     const state = options.state();
-    const records = withCurrentNames(state, options.receivers, this.#changes);
     const config = { ...options.config, routes: [...options.config.routes, ...eventLogRoutes] };
     this.#options = { ...options, config };
     this.#reviewClusterMs = now.clusterMs + reviewMs;
-    const notified = notifiedOf(records);
-    const position = records.get('position') as Position | undefined;
+    const defaults = defaultReceivers(config.routes);
+    const tables = tablesFor(state, { ...options, defaults }, this.#changes, now);
+    const notified = notifiedOf(tables);
+    const position = tables.position.get('');
     this.#offset = position?.offset ?? 0;
     this.#lossOffset = position?.lossOffset;
-    const defaults = defaultReceivers(config.routes);
-    this.deliveries = new Deliveries({ ...options, defaults }, records, this.#changes, now);
+    this.deliveries = new Deliveries(options, tables, this.#changes, now);
     const { outboxes } = this.deliveries;
     const names = new Set([...notified.incident.values()].map(({ receiver }) => receiver)).add(
       eventLogReceiver,
@@ -128,6 +122,7 @@ export class Decider {
       ...options.receivers.map((traits) => ({
         ...traits,
         isGeneral: general.has(traits.name),
+        record: tables.receivers.get(traits.name),
         outbox: outboxes.get(traits.name)!,
       })),
       ...[...names].filter((name) => !outboxes.has(name)).map((name) => ({ ...withoutOutbox, name })),
@@ -174,7 +169,7 @@ export class Decider {
    * the notification state that must be written to Raft, or null if there are none. After writing the
    * changes, the caller must call `deliveries.saved` before it calls `run` again.
    */
-  run(now: Now): Iterable<RecordBatch> | null {
+  run(now: Now): Iterable<NotifyBatch> | null {
     if (this.passClusterMs() <= now.clusterMs) this.#runStep(this.#steps ?? this.#reconcile(now));
     this.deliveries.resend(now);
     this.deliveries.combine(now);
@@ -186,7 +181,7 @@ export class Decider {
    * Returns the changes that must be written to Raft, such as delivery results, or null if there are none.
    * Unlike `run`, this method creates no new notifications.
    */
-  takeChanges(): Iterable<RecordBatch> | null {
+  takeChanges(): Iterable<NotifyBatch> | null {
     return this.#changes.isEmpty ? null : this.#changes.take();
   }
 
@@ -198,7 +193,7 @@ export class Decider {
   }
 
   status(): ReceiverStatus[] {
-    const incidents = recordsOf<Incident>(this.#options.state().notify, 'incident');
+    const incidents = [...this.#options.state().notify.incidents.values()];
     const open = Map.groupBy(
       incidents.filter(({ hasEnded }) => !hasEnded),
       ({ receiver }) => receiver,
@@ -226,7 +221,7 @@ export class Decider {
       sequence,
       ...(this.#lossOffset && { lossOffset: this.#lossOffset }),
     };
-    this.#changes.put('position', position);
+    this.#changes.put('position', '', position);
   }
 
   #runStep(steps: Steps): void {
@@ -255,7 +250,7 @@ export class Decider {
     }
     if (!this.#reconciler.isInPass)
       for (const incident of this.#adopted.splice(0))
-        if (this.#reconciler.adopt(incident)) this.#changes.put(incidentKey(incident), incident);
+        if (this.#reconciler.adopt(incident)) this.#changes.put('incidents', nameOf(incident), incident);
     // The pass does not see what is applied between its remaining steps.
     const seen = { offset: state.events.last, index: state.index };
     const result = yield* this.#reconciler.advance(input, changes ?? noChanges());
@@ -293,9 +288,9 @@ export class Decider {
   #record({ updates, notifications, refreshes }: Reconciled, now: Now): void {
     const changes = this.#changes;
     for (const [name, { before, indexed }] of updates.incident) {
-      if (indexed === null) changes.remove(`incident/${name}`);
+      if (indexed === null) changes.remove('incidents', name);
       else if (before === null || !isSaved(before, indexed.incident))
-        changes.put(`incident/${name}`, indexed.incident);
+        changes.put('incidents', name, indexed.incident);
     }
     for (const queued of notifications)
       if (queued.receiver !== eventLogReceiver) this.deliveries.add(queued, now);
@@ -304,12 +299,8 @@ export class Decider {
     // The records of the problems say what was notified. They must come after the notifications, in case only
     // the first commands are saved.
     for (const each of updates.subscriberUpdates) changes.addUpdate(...each);
-    for (const prefix of ['progress', 'flap'] as const) {
-      for (const [key, value] of updates[prefix]) {
-        if (value === null) changes.remove(`${prefix}/${key}`);
-        else changes.put(`${prefix}/${key}`, value);
-      }
-    }
+    for (const [id, record] of updates.records) changes.put('problems', id, record);
+    for (const [name, flap] of updates.flap) changes.put('flaps', name, flap);
   }
 }
 
@@ -319,5 +310,5 @@ export class Decider {
  * next leader rebuilds the skipped changes from the current problems.
  */
 function isSaved(before: Incident, after: Incident): boolean {
-  return after.members.length > alertsMax && before.number === after.number;
+  return after.alerts.length > alertsMax && before.number === after.number;
 }

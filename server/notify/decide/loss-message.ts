@@ -2,11 +2,11 @@
  * The message about a loss of history. A receiver may have heard of a problem that the servers no longer know,
  * and whose end they therefore cannot tell. So it reads what is open now.
  */
-import type { Incident, ToldAlert } from '../../state/fsm/notify/table.ts';
+import type { Incident, ToldAlert } from '../../state/fsm/notify/incidents.ts';
+import type { NewNotification } from '../../state/fsm/notify/notifications.ts';
 import type { State } from '../../state/fsm/state.ts';
 import type { ReceiverTraits } from '../notification.ts';
 import { type Now, never } from '../now.ts';
-import type { NewNotification } from '../records/records.ts';
 import { isOpen, stateOf } from './alerts/states.ts';
 import { contentOf } from './incidents/content.ts';
 import { confirmMs } from './lost-history.ts';
@@ -38,9 +38,9 @@ export function lossMessage(
   incidents: readonly Incident[],
   now: Now,
 ): NewNotification {
-  const members = incidents.flatMap((each) => (each.hasEnded ? [] : each.members.flatMap(asOpen)));
+  const open = incidents.flatMap((each) => (each.hasEnded ? [] : each.alerts.flatMap(asOpen)));
   const { alerts, total } = contentOf('restored', [
-    ...new Map(members.map((each) => [each.key, each])).values(),
+    ...new Map(open.map((each) => [each.key, each])).values(),
   ]);
   const context = [
     'Problems that began after that state, such as that of a backup, get no message about their end.',

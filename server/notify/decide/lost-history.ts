@@ -5,7 +5,7 @@
  * problem is told again once it is known to be still real.
  */
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { ToldAlert } from '../../state/fsm/notify/table.ts';
+import type { ToldAlert } from '../../state/fsm/notify/incidents.ts';
 import type { State } from '../../state/fsm/state.ts';
 
 /**

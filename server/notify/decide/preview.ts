@@ -7,7 +7,6 @@ import type { State } from '../../state/fsm/state.ts';
 import { traitsOf } from '../deliver/receiver-traits.ts';
 import type { Now } from '../now.ts';
 import { never } from '../now.ts';
-import type { ProblemRecord } from '../records/problem-records.ts';
 import { mostSevere, withLane } from './alerts/pending.ts';
 import { readyAloneClusterMs } from './incidents/grouping.ts';
 import { outageDefaults } from './incidents/outage-guard.ts';
@@ -20,7 +19,7 @@ import type { Recipient } from './routing/routing.ts';
 /** Returns the input of a pass that only reads. Any server can run such a pass. */
 export function previewInput(state: Readonly<State>, config: NotifyConfig | null, now: Now): ReconcileInput {
   const outbox = { count: 0, isUnreachable: false, isCollecting: false, isWaiting: () => false };
-  const savedOf = ({ id }: Problem) => state.notify.get(`progress/${id}`) as ProblemRecord | undefined;
+  const savedOf = ({ id }: Problem) => state.notify.problems.get(id);
   return {
     state,
     config: config?.receivers.length ? config : { routes: [], outage: outageDefaults },

@@ -8,12 +8,14 @@ import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/problems.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
+import { ruleOf } from '../../state/fsm/former-rules.ts';
+import { deliveryOf } from '../../state/fsm/notify/receipts.ts';
+import { withReceipts } from '../../state/fsm/notify/table.ts';
 import { rowWithKey } from '../../state/fsm/problems/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { eventLogReceiver } from '../notification.ts';
 import type { Now } from '../now.ts';
 import { never } from '../now.ts';
-import { rejectedIn, undeliveredIn } from '../records/undelivered.ts';
 import { listedTitle } from '../word/node-facts.ts';
 import { leadingOf } from './alerts/acknowledgement.ts';
 import { hasFurtherFinding } from './alerts/warnings.ts';
@@ -42,11 +44,11 @@ export function* notificationsOf(
   namesParents = false,
   isBrief = false,
 ): Work<(problem: Problem) => ProblemNotifications> {
-  const { incident, progress, flap } = notifiedOf(state.notify);
-  const copies = [...progress.values()].flatMap(({ ended }) => ended ?? []);
-  const [isUndelivered, isRejected] = [undeliveredIn(state.notify), rejectedIn(state.notify)];
-  // The first pause comes after all records were read, so that no undelivered notification counts as
-  // delivered.
+  const tables = ruleOf(state, withReceipts)(state.notify);
+  const { incident, records, flap } = notifiedOf(tables);
+  const copies = [...records.values()].flatMap(({ ended }) => ended ?? []);
+  const receivers = new Map(tables.receivers);
+  // The first pause comes after all rows were read, so that they belong together.
   yield;
   const known = new KnownProblems();
   yield* forEachSliced([...copies, ...problems], (each) => each.kind === 'server' || known.set(each));
@@ -57,8 +59,9 @@ export function* notificationsOf(
       summaries.set(position, { ...noAlerts, ...groupingFactsOf(told) });
     yield;
   }
-  const before = { problems: known, incidents, progress, flap };
+  const before = { problems: known, incidents, records, flap };
   const pass = new Pass(previewInput(state, config, now), before, suppressionOf);
+  const configured = new Set(config?.receivers.map(({ name }) => name));
   return (problem) => {
     const acknowledged = acknowledgedOf(pass, problem);
     if (isBrief)
@@ -71,16 +74,19 @@ export function* notificationsOf(
       // A receiver that knows of a warning has not been told of an outage, or of a further finding.
       const isUntold =
         (told.severity === 'warning' && problem.severity === 'critical') ||
-        hasFurtherFinding(progress.get(problem.id)?.warning, told);
+        hasFurtherFinding(records.get(problem.id)?.warning, told);
       if (receiver === eventLogReceiver || isUntold) continue;
-      (isUndelivered(incident, told) ? waiting : notified).add(receiver);
-      if (isRejected(incident, told)) rejecting.add(receiver);
+      const delivery = deliveryOf(incident, told, receivers.get(receiver));
+      if (delivery !== 'elsewhere') (delivery === 'accepted' ? notified : waiting).add(receiver);
+      if (delivery === 'rejected') rejecting.add(receiver);
     }
     const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
     for (const { name, sent } of warning?.receivers ?? []) (sent > 0 ? notified : waiting).add(name);
-    // A receiver that was removed from the rules will get nothing.
-    for (const name of waiting)
-      if (!config?.receivers.some((each) => each.name === name)) waiting.delete(name);
+    // The leader may not have cleared the rows of a removed receiver yet.
+    for (const name of [...notified, ...waiting]) {
+      if (!configured.has(name)) notified.delete(name);
+      if (!configured.has(name) || notified.has(name)) waiting.delete(name);
+    }
     const undelivered = [
       ...Map.groupBy([...waiting], (name) => (rejecting.has(name) ? 'rejected by' : 'not yet delivered to')),
     ].map(([phrase, names]) => `${phrase} ${names.join(', ')}`);

@@ -5,32 +5,30 @@
 
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { findOpenWarning } from '../../state/fsm/cluster/server-warnings.ts';
-import { type Incident, incidentKey, recordsOf, type SavedRecords } from '../../state/fsm/notify/table.ts';
-import { isSameData } from '../../state/fsm/plain-data.ts';
+import { nameOf } from '../../state/fsm/notify/incidents.ts';
+import {
+  type FailedNotification,
+  incidentsOf,
+  type NewNotification,
+  type QueuedNotification,
+  type RecentNotification,
+  reportsFailures,
+} from '../../state/fsm/notify/notifications.ts';
+import { type ReceiptChange, type ReceiverRecord, reachesAll } from '../../state/fsm/notify/receipts.ts';
+import type { NotifyTables } from '../../state/fsm/notify/rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { withResult } from '../alert-list.ts';
-import type { DeliveryResult, ReceiverTraits } from '../notification.ts';
+import { type DeliveryResult, phaseOf, type ReceiverTraits } from '../notification.ts';
 import { earliest, type Now, never } from '../now.ts';
-import { noteOfDefaults } from '../records/limited-receivers.ts';
-import type {
-  FailedNotification,
-  NewNotification,
-  Position,
-  QueuedNotification,
-  ReceiverRecord,
-  RecentNotification,
-  RecordChanges,
-} from '../records/records.ts';
-import { summaryLane } from '../records/records.ts';
+import { type RecordChanges, summaryLane } from '../records/records.ts';
 import { summaryOf } from '../word/message-text.ts';
 import { nodeFactsOf } from '../word/node-facts.ts';
-import { isAboutAny, summarize, summaryWithout } from '../word/summary.ts';
+import { type Summary, summarize } from '../word/summary.ts';
+import { FailedList } from './failed-list.ts';
 import { type Attempt, Outbox } from './outbox.ts';
 
 export interface DeliveriesOptions {
   readonly receivers: readonly ReceiverTraits[];
-  /** The receivers that get the default routes. */
-  readonly defaults?: readonly string[];
   /** The queues of earlier `Deliveries` that continue, by receiver. They already hold the saved notifications. */
   readonly kept?: ReadonlyMap<string, Outbox>;
   readonly logId: string;
@@ -42,7 +40,6 @@ export interface DeliveriesOptions {
 }
 
 const recentMax = 100;
-const failedMax = 1_000;
 /** What was rejected this long before the present trouble of a receiver is sent again only if it is still open. */
 const resentAgeMsMax = 24 * 3_600_000;
 export const unknownReceiver = 'the configuration of the leader has no receiver of this name';
@@ -51,8 +48,9 @@ export class Deliveries {
   readonly outboxes: ReadonlyMap<string, Outbox>;
   readonly #options: DeliveriesOptions;
   readonly #changes: RecordChanges;
-  readonly #receivers = new Map<string, ReceiverRecord>();
-  readonly #failed = new Map<number, FailedNotification>();
+  readonly #receivers: Map<string, ReceiverRecord>;
+  /** By receiver. One that was removed for good has no list. */
+  readonly #failed = new Map<string, FailedList>();
   /** The receivers whose rejected notifications are queued again as soon as nothing else waits for them. */
   readonly #toResend = new Set<string>();
   #sequence: number;
@@ -62,7 +60,7 @@ export class Deliveries {
    */
   #savedSequence: number;
 
-  constructor(options: DeliveriesOptions, records: SavedRecords, changes: RecordChanges, now: Now) {
+  constructor(options: DeliveriesOptions, tables: NotifyTables, changes: RecordChanges, now: Now) {
     this.#options = options;
     this.#changes = changes;
     this.outboxes = new Map(
@@ -71,27 +69,22 @@ export class Deliveries {
         options.kept?.get(name) ?? new Outbox(options.random, isForPeople ? waitingMax : never),
       ]),
     );
-    for (const { name, destination = '' } of options.receivers) {
-      const saved = records.get(`receiver/${name}`) as ReceiverRecord | undefined;
-      const note = noteOfDefaults(saved, options.defaults?.includes(name) ?? false);
-      const record = { delivered: 0, failed: 0, ...saved, destination, ...note };
-      this.#receivers.set(name, record);
-      if (!isSameData(saved, record)) changes.put(`receiver/${name}`, record);
-      // The receiver may have a corrected URL, or the last leader may not have seen that it works again.
-      this.#toResend.add(name);
+    this.#receivers = tables.receivers;
+    const failed = Map.groupBy(tables.failed.values(), ({ notification }) => notification.receiver);
+    for (const [receiver, { isRemoved, changedClusterMs }] of tables.receivers) {
+      if (isRemoved && changedClusterMs === undefined) continue;
+      const openIncident = (id: string) => {
+        const incident = options.state().notify.incidents.get(nameOf({ receiver, id }));
+        return incident?.hasEnded ? undefined : incident;
+      };
+      this.#failed.set(receiver, new FailedList(failed.get(receiver) ?? [], changes, openIncident));
     }
-    const failed = recordsOf<FailedNotification>(records, 'failed').sort(
-      (a, b) => a.notice.sequence - b.notice.sequence,
-    );
-    for (const one of failed) this.#failed.set(one.notice.sequence, one);
+    // A receiver may have a corrected URL, or the last leader may not have seen that it works again.
+    for (const { name } of options.receivers) this.#toResend.add(name);
     this.retryFailed(({ result }) => result.detail === unknownReceiver);
-    const notifications = recordsOf<QueuedNotification>(records, 'notice').sort(
-      (a, b) => a.sequence - b.sequence,
-    );
+    const notifications = [...tables.queued.values()].sort((a, b) => a.sequence - b.sequence);
     for (const queued of notifications) if (!options.kept?.has(queued.receiver)) this.#route(queued, now);
-    const delivered = recordsOf<RecentNotification>(records, 'recent').filter(
-      ({ result }) => result === 'delivered',
-    );
+    const delivered = [...tables.recent.values()].filter(({ result }) => result === 'delivered');
     for (const [name, outbox] of this.outboxes)
       if (!options.kept?.has(name))
         outbox.resume(
@@ -100,7 +93,7 @@ export class Deliveries {
         );
     // Continue from the highest saved sequence number. `position` alone is not enough, because the previous
     // leader may have stopped after saving a notification but before saving `position`.
-    const position = records.get('position') as Position | undefined;
+    const position = tables.position.get('');
     this.#sequence = Math.max(position?.sequence ?? 0, notifications.at(-1)?.sequence ?? 0);
     this.#savedSequence = this.#sequence;
   }
@@ -124,32 +117,17 @@ export class Deliveries {
 
   /** Queues the rejected notifications of recovered receivers. An empty queue keeps a start before its end. */
   resend(now: Now): void {
+    FailedList.trim([...this.#failed.values()]);
     for (const receiver of this.#toResend) {
       if (this.outboxes.get(receiver)?.count !== 0) continue;
       this.#toResend.delete(receiver);
-      const { notify, serverWarnings, clock } = this.#options.state();
+      const { serverWarnings, clock } = this.#options.state();
       const troubleWallMs = earliest(serverWarnings.values(), ({ kind, subject, sinceWallMs }) =>
         kind === 'delivery' && subject === receiver ? sinceWallMs : never,
       );
       // A step of the clock does not move the time of a failed notification.
       const fromWallMs = Math.min(troubleWallMs, now.wallMs) - resentAgeMsMax - Math.max(0, clock.steppedMs);
-      const own = [...this.#failed.values()].filter(
-        (each) => each.notice.receiver === receiver && !each.isPartlyAccepted,
-      );
-      const due = [...Map.groupBy(own, ({ notice }) => notice.incident).values()].flatMap((same) => {
-        const { notice, result } = same.at(-1)!;
-        const incident = notify.get(unitOf(notice)) as Incident | undefined;
-        const isOpen = incident?.hasEnded === false;
-        const news = same.filter((each) => each.notice.kind !== 'repeat');
-        // One late message about a problem is reminder enough.
-        if (news.length === 0) return isOpen && incident.number === notice.number ? same.slice(-1) : [];
-        return isOpen || result.atWallMs >= fromWallMs ? news : [];
-      });
-      const isDue = new Set(due);
-      this.retryFailed((each) => isDue.has(each));
-      for (const { notice } of own)
-        if (notice.kind === 'repeat' && this.#failed.delete(notice.sequence))
-          this.#changes.remove(failedKey(notice.sequence));
+      this.#queueAgain(receiver, this.#failed.get(receiver)!.toResend(fromWallMs));
     }
   }
 
@@ -170,6 +148,7 @@ export class Deliveries {
         incident,
         lane: summaryLane,
         number: 1,
+        covers: coversOf(summary, waiting),
         createdWallMs: earliest(
           outbox.summaryCause === 'unreachable' ? waiting : summary.replaced,
           ({ createdWallMs }) => createdWallMs,
@@ -180,7 +159,7 @@ export class Deliveries {
       outbox.drop(summary.replaced);
       // Remove the notifications in the Raft command that saves their summary. If an earlier command removed
       // them, a change of the leader between the two commands would lose them.
-      for (const each of summary.replaced) this.#changes.remove(queuedKey(each.sequence), unitOf(queued));
+      for (const each of summary.replaced) this.#changes.remove('queued', `${each.sequence}`, unitOf(queued));
     }
   }
 
@@ -200,7 +179,8 @@ export class Deliveries {
     });
     return attempts.filter((attempt) => {
       if (attempt.shown !== attempt.queued) attempt.shown = this.#withPresentCauses(attempt.shown);
-      const start = this.#failedStartOf(attempt.queued)?.result;
+      attempt.places = this.#receivers.get(attempt.queued.receiver)!.places;
+      const start = this.#failed.get(attempt.queued.receiver)!.missingStartOf(attempt.queued)?.result;
       if (start === undefined) return true;
       const reason = `not sent, because the first notification failed: ${start.detail}`;
       const { catalog } = this.#options.state();
@@ -212,11 +192,16 @@ export class Deliveries {
 
   /** Continues an attempt that earlier `Deliveries` have begun. Returns the attempt to pass to `settle`. */
   takeOver(attempt: Attempt): Attempt {
+    // A failure that is on its way to an earlier destination stays queued for the new one, whatever the answer.
+    // The result matches no queued notification.
+    const { queued, places = [] } = attempt;
+    if (reportsFailures(queued) && !reachesAll(places, this.#receivers.get(queued.receiver)))
+      return { ...attempt, queued: { ...queued, sequence: -1 } };
     // The receiver may have a new name.
     const own = this.outboxes.get(attempt.queued.receiver);
     for (const outbox of own ? [own] : attempt.isRefresh ? [] : this.outboxes.values()) {
       const found = outbox.takeOver(attempt);
-      if (found !== undefined) return found;
+      if (found !== undefined) return Object.assign(found, { places: attempt.places });
     }
     return attempt;
   }
@@ -231,7 +216,7 @@ export class Deliveries {
     if (outcome === 'retry' || attempt.isRefresh) return;
     const detail = result.kind === 'delivered' ? result.detail : result.reason;
     const end = { title, detail, result: outcome, atWallMs: now.wallMs };
-    this.#finish(attempt.queued, end, attempt.isPartlyAccepted);
+    this.#finish(attempt, end);
   }
 
   /**
@@ -239,19 +224,13 @@ export class Deliveries {
    * Returns how many were queued.
    */
   retryFailed(fits: (failed: FailedNotification) => boolean = () => true): number {
-    const failed = [...this.#failed.values()].filter(
-      (each) => fits(each) && this.outboxes.has(each.notice.receiver),
-    );
-    for (const { notice: queued } of failed) {
-      this.#failed.delete(queued.sequence);
-      // Save first, because the two changes can end up in different Raft commands.
-      this.#save(queued);
-      this.#changes.remove(failedKey(queued.sequence));
+    let count = 0;
+    for (const receiver of this.outboxes.keys()) {
+      const failed = this.#failed.get(receiver)!.all.filter(fits);
+      this.#queueAgain(receiver, failed);
+      count += failed.length;
     }
-    const inOrder = failed.map(({ notice }) => notice).sort((a, b) => a.sequence - b.sequence);
-    for (const [name, own] of Map.groupBy(inOrder, ({ receiver }) => receiver))
-      this.outboxes.get(name)!.addAgain(own);
-    return failed.length;
+    return count;
   }
 
   /** Returns the earliest cluster time at which `toSend` may have a notification to send. */
@@ -277,110 +256,97 @@ export class Deliveries {
     return { ...late, alerts };
   }
 
+  #queueAgain(receiver: string, failed: readonly FailedNotification[]): void {
+    const inOrder = failed.map(({ notification }) => notification).sort((a, b) => a.sequence - b.sequence);
+    for (const queued of inOrder) {
+      this.#save(queued);
+      this.#failed.get(receiver)!.remove(queued, unitOf(queued));
+      this.#changeReceipts(queued, () => ({ rejectedNumber: 0 }));
+    }
+    this.outboxes.get(receiver)!.addAgain(inOrder);
+  }
+
+  /** Changes the receipts of the notification's incidents, in the Raft command that moves the notification. */
+  #changeReceipts(queued: QueuedNotification, changeOf: (number: number) => ReceiptChange): void {
+    for (const [id, number] of incidentsOf(queued))
+      this.#changes.changeReceipt(
+        nameOf({ receiver: queued.receiver, id }),
+        changeOf(number),
+        unitOf(queued),
+      );
+  }
+
   #save(queued: QueuedNotification): void {
-    this.#changes.put(queuedKey(queued.sequence), queued, unitOf(queued));
+    this.#changes.put('queued', `${queued.sequence}`, queued, unitOf(queued));
   }
 
   #route(queued: QueuedNotification, now: Now): void {
     const outbox = this.outboxes.get(queued.receiver);
     outbox?.add(queued);
     if (outbox !== undefined) return;
-    this.#finish(queued, {
-      title: summaryOf(queued),
-      detail: unknownReceiver,
-      result: 'failed',
-      atWallMs: now.wallMs,
-    });
+    this.#finish(
+      { queued },
+      {
+        title: summaryOf(queued),
+        detail: unknownReceiver,
+        result: 'failed',
+        atWallMs: now.wallMs,
+      },
+    );
     this.#options.onUnknownReceiver?.(queued.receiver);
   }
 
   #finish(
-    queued: QueuedNotification,
+    { queued, isPartlyAccepted, places = [] }: Pick<Attempt, 'queued' | 'isPartlyAccepted' | 'places'>,
     end: Pick<RecentNotification, 'title' | 'detail' | 'result' | 'atWallMs'>,
-    isPartlyAccepted?: true,
   ): void {
     const { sequence, receiver, incident, number, kind } = queued;
-    this.#changes.remove(queuedKey(sequence), unitOf(queued));
+    this.#changes.remove('queued', `${sequence}`, unitOf(queued));
     const recent: RecentNotification = { sequence, receiver, incident, number, kind, ...end };
-    this.#changes.put(`recent/${sequence % recentMax}`, recent);
-    if (end.result === 'failed')
-      this.#fail({ notice: queued, result: recent, ...(isPartlyAccepted && { isPartlyAccepted }) });
-    else this.#forgetFailed(queued);
+    this.#changes.put('recent', `${sequence % recentMax}`, recent);
+    const failed = this.#failed.get(receiver);
+    if (end.result === 'failed') {
+      failed?.put({ notification: queued, result: recent, ...(isPartlyAccepted && { isPartlyAccepted }) });
+      this.#changeReceipts(queued, (rejectedNumber) => ({ rejectedNumber }));
+    } else {
+      failed?.dropObsolete(
+        queued,
+        this.#options.receivers.some((each) => each.name === receiver && each.isForPeople),
+      );
+      if (phaseOf(kind) !== 'resolved')
+        this.#changeReceipts(queued, (acceptedNumber) => ({
+          acceptedNumber,
+          ...(reportsFailures(queued) && { places }),
+        }));
+    }
     const counts = this.#receivers.get(receiver);
-    if (counts === undefined) return;
+    if (counts === undefined || counts.isRemoved) return;
     const next = { ...counts, [end.result]: counts[end.result] + 1 };
     this.#receivers.set(receiver, next);
-    this.#changes.put(`receiver/${receiver}`, next);
-  }
-
-  #fail(failed: FailedNotification): void {
-    const { sequence } = failed.notice;
-    this.#failed.set(sequence, failed);
-    this.#changes.put(failedKey(sequence), failed);
-    for (const oldest of this.#failed.keys()) {
-      if (this.#failed.size <= failedMax) break;
-      this.#failed.delete(oldest);
-      this.#changes.remove(failedKey(oldest));
-    }
-  }
-
-  /**
-   * If the given notification reports the end of an incident, and the incident's first notification has
-   * reached nobody, returns that first notification. Otherwise returns undefined.
-   */
-  #failedStartOf({ kind, receiver, incident }: QueuedNotification): FailedNotification | undefined {
-    if (kind !== 'resolved' && kind !== 'steady') return undefined;
-    return [...this.#failed.values()].find(
-      ({ notice: queued, isPartlyAccepted }) =>
-        queued.receiver === receiver &&
-        queued.incident === incident &&
-        queued.number === 1 &&
-        !isPartlyAccepted,
-    );
-  }
-
-  /**
-   * Removes an incident's undelivered notifications from the list of failed notifications. Called when a
-   * newer notification of that incident was delivered, which makes them obsolete. For people, so are the ended
-   * incidents of the same checks, whose recovery would read as the end of the present failure. A failed summary
-   * loses the checks of the delivered notification.
-   */
-  #forgetFailed({ receiver, incident, alerts }: QueuedNotification): void {
-    const isForPeople = this.#options.receivers.some((each) => each.name === receiver && each.isForPeople);
-    const obsolete = new Set([incident]);
-    for (const { notice } of isForPeople ? this.#failed.values() : []) {
-      const isSame = notice.total === 1 && isAboutAny(notice, alerts);
-      if (isSame && ['resolved', 'steady'].includes(notice.kind)) obsolete.add(notice.incident);
-    }
-    for (const [sequence, failed] of this.#failed) {
-      const { notice } = failed;
-      if (notice.receiver !== receiver) continue;
-      if (notice.kind === 'summary' && isAboutAny(notice, alerts)) {
-        const rest = summaryWithout(notice, alerts);
-        if (rest.alerts.length > 0) this.#fail({ ...failed, notice: rest });
-        else obsolete.add(notice.incident);
-      }
-      if (!obsolete.has(notice.incident)) continue;
-      this.#failed.delete(sequence);
-      this.#changes.remove(failedKey(sequence));
-    }
+    this.#changes.put('receivers', receiver, next);
   }
 }
 
 /**
- * Returns the key of the notification's incident. `RecordChanges` puts all changes with the same key into one
- * Raft entry, so that a notification and its incident are saved atomically.
+ * Returns the open incidents for which a summary stands. It leaves out those of which a notification stays in the
+ * queue, because their alerts may be only in that one.
  */
+function coversOf(
+  { replaced, renewed }: Summary,
+  waiting: readonly QueuedNotification[],
+): Array<[string, number]> {
+  const covers = new Map<string, number>();
+  for (const [id, number] of replaced.flatMap(incidentsOf))
+    covers.set(id, Math.max(number, covers.get(id) ?? 0));
+  const staying = [...new Set(waiting).difference(new Set(replaced)), ...renewed];
+  const ends = replaced.filter(({ kind }) => phaseOf(kind) === 'resolved');
+  for (const { incident } of [...staying, ...ends]) covers.delete(incident);
+  return [...covers];
+}
+
+/** Changes with the unit of an incident share a Raft command, so it is saved together with its notification. */
 function unitOf({ receiver, incident }: Pick<QueuedNotification, 'receiver' | 'incident'>): string {
-  return incidentKey({ receiver, id: incident });
-}
-
-function queuedKey(sequence: number): string {
-  return `notice/${sequence}`;
-}
-
-function failedKey(sequence: number): string {
-  return `failed/${sequence}`;
+  return `incidents/${nameOf({ receiver, id: incident })}`;
 }
 
 /**

@@ -15,10 +15,10 @@
  */
 
 import { Backoff } from '../../../proto/runtime/tasks/tasks.ts';
+import type { QueuedNotification } from '../../state/fsm/notify/notifications.ts';
 import { hostOfAlert } from '../alert-list.ts';
 import type { Alert, DeliveryResult } from '../notification.ts';
 import type { Now } from '../now.ts';
-import type { QueuedNotification } from '../records/records.ts';
 import { combinedLane, isUrgent, summaryLane } from '../records/records.ts';
 import { isAboutAny, keyOf, outdatedIn, type SummaryCause, sentAt } from '../word/summary.ts';
 import { LaneOrder } from './lane-order.ts';
@@ -35,6 +35,8 @@ export interface Attempt {
   readonly isRefresh: boolean;
   /** Set once a mail has reached some of its recipients, for whom it is neither late nor outdated. */
   isPartlyAccepted?: true;
+  /** Where the attempt was sent. See `placesOf`. */
+  places?: readonly string[] | undefined;
 }
 
 interface Waiting extends Attempt {

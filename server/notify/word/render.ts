@@ -7,8 +7,8 @@
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
+import type { QueuedNotification } from '../../state/fsm/notify/notifications.ts';
 import { type Alert, alertsMax, type Notification, phaseOf } from '../notification.ts';
-import type { QueuedNotification } from '../records/records.ts';
 import { ackUrl } from './ack-links.ts';
 import { nodeFactsOf } from './node-facts.ts';
 import { type Content, renderText, renderTitle } from './templates.ts';
@@ -28,7 +28,7 @@ export function notificationOf(
   config: NotifyConfig,
   { logId, linkKey, limitsLinks, path, catalog }: Sender,
 ): Notification {
-  const { sequence: _, lane: __, createdWallMs, epoch, open, hasNoAckLink, ...said } = queued;
+  const { sequence: _, lane: __, createdWallMs, epoch, open, hasNoAckLink, covers: ___, ...said } = queued;
   const { receiver, incident, number } = queued;
   const withFacts = (alert: Alert) => ({ ...alert, ...(catalog && nodeFactsOf(catalog, alert)) });
   const alerts = queued.alerts.map(withFacts);

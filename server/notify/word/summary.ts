@@ -5,6 +5,7 @@
 import { durationText } from '../../../proto/time/duration.ts';
 import { dataSize } from '../../state/catalog/data-size.ts';
 import { inFairOrder } from '../../state/fsm/fair-order.ts';
+import type { QueuedNotification } from '../../state/fsm/notify/notifications.ts';
 import {
   alertBytesMax,
   hostOfAlert,
@@ -14,7 +15,6 @@ import {
   shortOutput,
 } from '../alert-list.ts';
 import type { Alert } from '../notification.ts';
-import type { QueuedNotification } from '../records/records.ts';
 import { combinedLane, isUrgent } from '../records/records.ts';
 import { affectsPrefix } from './context-text.ts';
 import { downMsOf, hasEnded, isAboutNode } from './message-text.ts';

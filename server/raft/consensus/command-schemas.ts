@@ -4,11 +4,9 @@
 import * as z from 'zod';
 import { ExpectedError } from '../../../proto/errors.ts';
 import { aclCommand, catalogCommand } from '../../../proto/schema/command.ts';
-import { notifyRecord, recordKey, subscriberUpdate } from '../../notify/records/record-schemas.ts';
 import { sizeLimit } from '../../state/fsm/catalog/size-limit.ts';
 import type { CommandBody } from '../../state/fsm/command.ts';
 import { tables } from '../../state/fsm/state.ts';
-import { commandList } from '../../state/fsm/table.ts';
 
 /** The schemas of all commands, by command kind. */
 export const commandSchemas: ReadonlyMap<string, z.ZodType> = new Map<string, z.ZodType>([
@@ -21,15 +19,6 @@ export const commandSchemas: ReadonlyMap<string, z.ZodType> = new Map<string, z.
     const limit = sizeLimit.optional();
     return [kind, kind === 'catalog.register' ? (each as z.ZodObject).safeExtend({ limit }) : each] as const;
   }),
-  // The state machine stores these records without knowing their fields.
-  [
-    'notify.save',
-    z.object({
-      put: commandList(notifyRecord),
-      remove: commandList(recordKey),
-      announcements: commandList(subscriberUpdate),
-    }),
-  ],
 ]);
 
 /**
@@ -46,11 +35,11 @@ export function checkCommand(body: CommandBody): CommandBody | ExpectedError {
   const { kind } = body;
   if (!compiled.has(kind)) compiled.set(kind, z.compile(commandSchemas.get(kind)!));
   const { data, error } = compiled.get(kind)!.safeParse(body);
-  // Return a `notify.save` command as it was given instead of the parsed copy. Parsing reorders keys, and the
+  // Return a `notify.store` command as it was given instead of the parsed copy. Parsing reorders keys, and the
   // next leader must be able to resend a notification with exactly the same bytes. This is safe because only
   // the leader itself creates this command.
   if (error === undefined)
-    return kind === 'notify.save' ? body : (Object.assign({ kind }, data) as CommandBody);
+    return kind === 'notify.store' ? body : (Object.assign({ kind }, data) as CommandBody);
   const { path, message } = error.issues[0]!;
   return new ExpectedError(
     'BAD_REQUEST',

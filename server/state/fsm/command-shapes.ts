@@ -40,4 +40,6 @@ export const commandShapes: ReadonlyArray<readonly string[]> = [
   'kind identity journalId records limit',
   'kind identity journalId revision services checks limit',
   'kind put remove announcements',
+  // An incident in the command `notify.store`. This is the last of the 32 shapes that the codec allows.
+  'id receiver kind lane scope hasEnded number notifiedClusterMs alerts',
 ].map((keys) => keys.split(' '));

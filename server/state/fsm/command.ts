@@ -109,7 +109,7 @@ export function encodeCommand(
 
 function packedBody(body: CommandBody): StoredBody {
   if (body.kind === 'catalog.register') return packRegister(body);
-  return body.kind === 'notify.save' ? { ...body, ...packBatch(body) } : body;
+  return body.kind === 'notify.store' ? { ...body, ...packBatch(body) } : body;
 }
 
 /**
@@ -122,7 +122,7 @@ export function readCommand(data: Uint8Array): Command {
   command.body = todaysBody(command.body);
   if (Array.isArray(command.body)) command.body = unpackRegister(command.body as unknown as PackedRegister);
   const { body } = command as Command;
-  if (body.kind === 'notify.save') Object.assign(body, unpackBatch(body as unknown as PackedBatch));
+  if (body.kind === 'notify.store') Object.assign(body, unpackBatch(body as unknown as PackedBatch));
   return command as Command;
 }
 

@@ -9,6 +9,7 @@ import { ExpectedError } from '../../../proto/errors.ts';
 import { estimateBytes } from '../../../proto/runtime/slices/size.ts';
 import { packPiece, plainSizeOf, recordsOfPiece } from '../../../proto/runtime/store/snapshot-piece.ts';
 import { earlyFormatAdvice } from '../../../proto/version.ts';
+import { recordsOfAllLevels } from '../upgrade/level-9-notify-format.ts';
 import { checkLevel } from './command-level.ts';
 import type { EventCount, StateHead, StateRecord } from './core-state.ts';
 import { ruleOf } from './former-rules.ts';
@@ -32,7 +33,9 @@ export interface StateView {
 /** All kinds of records after the header, in the order of a snapshot. */
 export const recordKinds = new Map(
   tables.flatMap((table) =>
-    Object.entries(table.records).map(([kind, definition]) => [kind, { table, definition }] as const),
+    Object.entries(recordsOfAllLevels(table)).map(
+      ([kind, definition]) => [kind, { table, definition }] as const,
+    ),
   ),
 );
 

@@ -97,7 +97,7 @@ export interface CommandDefinition<AnyChange> {
 }
 
 /** The commands whose schemas are not in their table. `server/raft/consensus/command-schemas.ts` says why. */
-type SchemaElsewhere = (AclCommand | CatalogCommand)['kind'] | 'notify.save';
+type SchemaElsewhere = (AclCommand | CatalogCommand)['kind'];
 
 /** Makes it a compile error if a command has no schema, or a schema that does not fit its `apply`. */
 type WithSchemas<Commands extends Record<string, CommandDefinition<never>>> = {

@@ -13,13 +13,10 @@ import { resultOf } from '../fsm/availability/failed-parents.ts';
 import { forgetOtherKind } from '../fsm/availability/record.ts';
 import { emitRepair } from '../fsm/catalog/journal.ts';
 import { keepTitle } from '../fsm/catalog/nodes.ts';
-import {
-  entriesOf,
-  findings,
-  type Incident,
-  limitedReceiversIn,
-  type ToldAlert,
-} from '../fsm/notify/table.ts';
+import { findings } from '../fsm/notify/fields.ts';
+import type { ToldAlert } from '../fsm/notify/incidents.ts';
+import { tablesOf } from '../fsm/notify/rows.ts';
+import { restoredReceivers } from '../fsm/notify/table.ts';
 import { awaitServices } from '../fsm/problems/awaited-services.ts';
 import { orphansOf, orphansOfFleetCheck } from '../fsm/silences/removed.ts';
 import type { State } from '../fsm/state.ts';
@@ -38,7 +35,7 @@ export const level8: Step = {
     was(emitRepair, () => {}),
     // A service that went with the shutdown of its host was not expected back.
     was(awaitServices, () => {}),
-    was(limitedReceiversIn, () => []),
+    was(restoredReceivers, () => []),
     was(isStorable, (resource) => resource !== 'definitions'),
     was(ownersOfItem, () => []),
     was(absenceSentence, (evidence) => absenceSentence(evidence, 'cut')),
@@ -51,9 +48,10 @@ export const level8: Step = {
         if (withAnswer(row) !== row) catalog.putCheck(withAnswer(row));
     completeToldWarnings(state);
     // A restore from before the upgrade is no news to the receivers.
-    const position = state.notify.get('position') as object | undefined;
+    const position = state.notify.position.get('');
     const { offset } = state.lostHistory;
-    if (offset > 0) state.notify.set('position', { offset: 0, sequence: 0, ...position, lossOffset: offset });
+    if (offset > 0)
+      state.notify.position.set('', { offset: 0, sequence: 0, ...position, lossOffset: offset });
   },
 };
 
@@ -94,18 +92,15 @@ function completeToldWarnings(state: State): void {
   const isIncomplete = ({ severity, warning }: ToldAlert) => severity === 'warning' && warning === undefined;
   const completed = (told: ToldAlert): ToldAlert => {
     // Only the incidents of a backup are validated.
-    const record = state.notify.get(`progress/${told.problem}`) as
-      | { warning?: { findings?: unknown } }
-      | undefined;
+    const record = state.notify.problems.get(told.problem);
     const known = findings.safeParse(record?.warning?.findings).data ?? [];
     return { ...told, warning: { endsAfterMs: 0, findings: known, addedClusterMs: null } };
   };
-  const changed = entriesOf<Incident>(state.notify, 'incident')
-    .filter(([, { members }]) => members.some(isIncomplete))
-    .map(([name, incident]): [string, Incident] => [
-      `incident/${name}`,
-      { ...incident, members: incident.members.map((told) => (isIncomplete(told) ? completed(told) : told)) },
-    ]);
-  // A new map makes the leader load the records again, and note which receivers get the default routes.
-  state.notify = new Map([...state.notify, ...changed]);
+  // New tables make the leader load the rows again, and note which receivers get the default routes.
+  state.notify = tablesOf(state.notify);
+  for (const [name, incident] of state.notify.incidents) {
+    if (!incident.alerts.some(isIncomplete)) continue;
+    const alerts = incident.alerts.map((told) => (isIncomplete(told) ? completed(told) : told));
+    state.notify.incidents.set(name, { ...incident, alerts });
+  }
 }

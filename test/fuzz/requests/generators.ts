@@ -41,7 +41,7 @@ export const leaderCommands = [
     'responseTimes.add',
     'enrollment.init',
     'enrollment.admit',
-    'notify.save',
+    'notify.store',
     'notify.linkKey',
     'cluster.timezone',
     'zones.follow',

@@ -7,7 +7,7 @@ import { commandLevels } from '../../../proto/version.ts';
 import { NotifyTask } from '../../../server/notify/leader-task.ts';
 import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
-import { FsmHarness } from '../fsm-harness.ts';
+import { FsmHarness, membershipOf } from '../fsm-harness.ts';
 import { acknowledge, setCheck, silenceNodes } from './commands.ts';
 import { TestReceivers, webhook } from './receivers.ts';
 
@@ -118,12 +118,18 @@ test.for(streams)('during a stream of %s, a failure is notified', async ([, prob
     change(leader, n);
     if (n === 5) leader.write(setCheck('shop', 'critical'));
   });
-  expect(leader.receivers.take().filter((text) => / firing \d+:.* shop\/up/.test(text))).toHaveLength(1);
+  const { length } = leader.receivers.take().filter((text) => / firing \d+:.* shop\/up/.test(text));
+  // Each new URL may get the failure.
+  expect(change === changeUrl ? Math.min(length, 1) : length).toBe(1);
   expect(leader.task.stalledMs).toBeLessThan(10_000);
 });
 
 test.for<[string, (leader: Leader, n: number) => void]>([
-  ['its URL', (leader, n) => leader.configure(rules(n === 0 ? 'other' : 'first'))],
+  [
+    'its password',
+    (leader, n) =>
+      leader.configure({ receivers: [{ ...webhook('ops'), url: `https://ann:${n}@example.com/first` }] }),
+  ],
   ['its name', (leader, n) => leader.configure(rules('first', `ops-${n}`))],
   [
     'another rule',
@@ -139,6 +145,31 @@ test.for<[string, (leader: Leader, n: number) => void]>([
   expect(leader.receivers.received.map(({ kind }) => kind)).toEqual(['firing']);
   await leader.stream(30, change);
   expect(leader.receivers.received.map(({ kind }) => kind)).toEqual(['firing', 'resolved']);
+});
+
+test('a failure that is in flight when the URL changes is sent to the new one too, once', async () => {
+  const leader = new Leader();
+  leader.answerAfter(8_000);
+  leader.write(setCheck('shop', 'critical'));
+  await leader.clock.settleFor(4_000);
+  expect(leader.receivers.take()).toEqual(['ops firing 1: shop/up']);
+  leader.configure(rules('other'));
+  await leader.clock.settleFor(60_000);
+  leader.configure({ ...rules('other'), page_url: 'https://example.com' });
+  await leader.clock.settleFor(60_000);
+  expect(leader.receivers.take()).toEqual(['ops firing 1: shop/up']);
+});
+
+test('a receiver that is removed from the files of several servers is deleted without a further change', async () => {
+  const leader = new Leader();
+  leader.fsm.commitMembership(membershipOf(['id-s1', 'id-s2', 'id-s3']));
+  leader.write(setCheck('shop', 'critical'));
+  await leader.clock.settleFor(10_000);
+  leader.configure(rules('other', 'new'));
+  await leader.clock.settleFor(40_000);
+  const { receivers, incidents } = leader.fsm.fsm.state.notify;
+  expect([...receivers.keys()]).toEqual(['new']);
+  expect([...incidents.values()].map(({ receiver }) => receiver).sort()).toEqual(['(events)', 'new']);
 });
 
 test('a pause that a receiver has asked for ends only with a change of that receiver', async () => {

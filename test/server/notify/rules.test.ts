@@ -63,8 +63,11 @@ test('a message that waited for a removed receiver says why it was not delivered
   await wait(70);
   await apply(system, { receivers: [steady] }, true);
   await wait(20);
-  const failed = await callLeader(system, 'GET /v1/notify/failed', { param: '', query: '' });
-  expect(failed).toMatchObject([{ Receiver: 'unsteady', Detail: 'the receiver was removed' }]);
+  const { Recent } = await callLeader(system, 'GET /v1/notify/status', { param: '', query: '' });
+  expect(Recent).toContainEqual(
+    expect.objectContaining({ Receiver: 'unsteady', Detail: 'the receiver was removed' }),
+  );
+  expect(await callLeader(system, 'GET /v1/notify/failed', { param: '', query: '' })).toEqual([]);
 });
 
 test('only a receiver that names a file can take too long to read', async () => {

@@ -4,7 +4,6 @@
  */
 
 import type { HealthEvent, ProblemEvidence } from '../../../proto/schema/event.ts';
-import type { ProblemRecord } from '../../../server/notify/records/problem-records.ts';
 import { listOpenProblems } from '../../../server/state/fsm/problems/list.ts';
 import type { State } from '../../../server/state/fsm/state.ts';
 
@@ -71,7 +70,7 @@ export class ProblemSubscriber {
       // A problem keeps the text of its parent for a while after the parent has recovered.
       else if (
         event.Suppressed?.startsWith('parent') &&
-        (state.notify.get(`progress/${problem.id}`) as ProblemRecord).releasedClusterMs! > clusterMs
+        state.notify.problems.get(problem.id)!.releasedClusterMs! > clusterMs
       )
         continue;
       else if (isSuppressed(problem) === (event.Suppressed === ''))

@@ -4,13 +4,11 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import type { ParamsOf } from '../../../../proto/rpc/rpc.ts';
 import { generalReceivers } from '../../../../proto/schema/notify/audience.ts';
 import type { LinkedProblems } from '../../../../proto/schema/rpc/acknowledgements.ts';
-import type { RecentNotification } from '../../../notify/records/records.ts';
 import { isSigned } from '../../../notify/word/ack-links.ts';
 import { summaryOf } from '../../../notify/word/message-text.ts';
 import { nodeFactsOf } from '../../../notify/word/node-facts.ts';
 import { pathOf } from '../../../notify/word/render.ts';
 import { ruleOf } from '../../../state/fsm/former-rules.ts';
-import { recordsOf } from '../../../state/fsm/notify/table.ts';
 import {
   type Acknowledgement,
   type AckTarget,
@@ -72,7 +70,7 @@ export async function readLink(
   );
   // A flapping check has no open problem at the moments when it passes.
   if (names.length === 0) names.push(given.map(({ by }) => by));
-  const sent = recordsOf<RecentNotification>(state.notify, 'recent').filter(
+  const sent = [...state.notify.recent.values()].filter(
     (each) => each.incident === incident && each.receiver === (receiver ?? each.receiver),
   );
   return {

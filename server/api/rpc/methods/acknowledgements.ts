@@ -16,12 +16,12 @@ import { storedCheckId } from '../../../../proto/wording/plain-words.ts';
 import { notificationsOf } from '../../../notify/decide/withheld.ts';
 import { type AckTarget, incidentAlerts } from '../../../state/fsm/problems/acknowledgements.ts';
 import { findOpenProblems } from '../../../state/fsm/problems/list.ts';
+import type { ProblemRow } from '../../../state/fsm/problems/state.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, leaderRead } from '../method.ts';
 import { earlierPerson, readLink, targetOfLink } from './ack-link.ts';
 import { release } from './ack-release.ts';
 import { authorOf, proposeAs } from './definitions.ts';
-import { withFlapping } from './flapping.ts';
 import { oneAtATime } from './one-at-a-time.ts';
 
 export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
@@ -43,12 +43,9 @@ export const acknowledgementMethods = defineMethods(acknowledgementRpc, {
       const body = { ...params, by, ...(token !== '' && { token }), ...(receiver && { receiver }) };
       const { raftNode, fsm } = consensus;
       if (storedCheckId(body.check) === serfHealth) body.check = '';
-      const failing = findOpenProblems(fsm.state, raftNode, ({ id, subject }) =>
-        body.incident === '' ? subject.node === body.node : id === body.incident,
-      );
-      const open = withFlapping(fsm.state, raftNode, failing).filter(
-        (each) => !each.isFlapping || body.incident !== '' || each.node === body.node,
-      );
+      const isWanted = ({ id, subject }: ProblemRow) =>
+        body.incident === '' ? subject.node === body.node : id === body.incident;
+      const open = findOpenProblems(fsm.state, raftNode, isWanted, true);
       // A node that was defined with `rollcall apply` (a cron job, or a host or URL that other agents check)
       // has no agent that could fail, only checks. Acknowledging such a node therefore acknowledges all its
       // failing checks.

@@ -38,11 +38,9 @@ import { unknownReceiver } from '../../../notify/deliver/deliveries.ts';
 import { relay } from '../../../notify/deliver/relay.ts';
 import { receiverHint, sendSample } from '../../../notify/deliver/sample.ts';
 import type { Receiver } from '../../../notify/notification.ts';
-import type { FailedNotification, RecentNotification } from '../../../notify/records/records.ts';
 import { parseApplied } from '../../../notify/rules.ts';
 import { editableRow } from '../../../state/fsm/applied/edit-commands.ts';
 import { openWarnings } from '../../../state/fsm/cluster/server-warnings.ts';
-import { recordsOf } from '../../../state/fsm/notify/table.ts';
 import { countEvents } from '../../../state/fsm/offset-gaps.ts';
 import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import { isUnrouted } from '../../../state/fsm/problems/servers.ts';
@@ -101,8 +99,8 @@ export const notifyMethods = defineMethods(notifyRpc, {
       const { notify, events, messageSettings, pageReceivers } = consensus.fsm.state;
       const owner = pageReceivers.has(heartbeatKey) ? 'page' : 'file';
       const { pageUrl, timezone, fromFile } = context.notify.messageSettings();
-      const recent = recordsOf<RecentNotification>(notify, 'recent').sort((a, b) => b.atWallMs - a.atWallMs);
-      const failed = recordsOf<FailedNotification>(notify, 'failed');
+      const recent = [...notify.recent.values()].sort((a, b) => b.atWallMs - a.atWallMs);
+      const failed = [...notify.failed.values()];
       const { monitor } = leaderTasksOf(context);
       const running = leaderTasksOf(context).notify.decider;
       return {
@@ -139,7 +137,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
           running?.status().map((each) => ({
             ...receiverJson(monitor?.withFailures(each) ?? each),
             Type: receivers.find(({ name }) => name === each.name)?.type ?? '',
-            Undelivered: failed.filter(({ notice }) => notice.receiver === each.name).length,
+            Undelivered: failed.filter(({ notification }) => notification.receiver === each.name).length,
             Unrouted: !routed.has(each.name),
             Gets: brief ? '' : shareText(each.name, rules, definitions),
           })) ?? [],
@@ -206,9 +204,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
     runsOn: 'leader',
     idempotency: 'read',
     handle: (_, { consensus }) => {
-      const failed = recordsOf<FailedNotification>(consensus.fsm.state.notify, 'failed').map(
-        ({ result }) => result,
-      );
+      const failed = [...consensus.fsm.state.notify.failed.values()].map(({ result }) => result);
       return failed
         .sort((a, b) => a.sequence - b.sequence)
         .map((each) => resultJson(each, consensus.fsm.state));

@@ -36,7 +36,6 @@ import { requireNode } from '../caller.ts';
 import { defineMethods, idempotentWrite, leaderRead, type MethodRequest } from '../method.ts';
 import { leaderTasksOf } from './context.ts';
 import { proposeAs } from './definitions.ts';
-import { withFlapping } from './flapping.ts';
 import { proposeForNode } from './limited-write.ts';
 
 export const problemMethods = defineMethods(problemsRpc, {
@@ -165,7 +164,7 @@ interface ProblemOptions {
 
 /**
  * Returns the open problems that the caller may read, with counts of nodes and services. `isWanted` filters
- * the problems, but not the counts. For `keepsFlapping`, see `withFlapping`. `isBrief` leaves out who is told,
+ * the problems, but not the counts. For `keepsFlapping`, see `listOpenProblemsInSteps`. `isBrief` leaves out who is told,
  * which is most of the work.
  */
 export async function readProblems(
@@ -185,7 +184,7 @@ export async function readProblems(
     };
   const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: context.clock.wallMs() };
   // Read these before the first pause, so that they belong to the offset in the result.
-  const listing = listOpenProblemsInSteps(state, now);
+  const listing = listOpenProblemsInSteps(state, now, keepsFlapping);
   const announced = new Map(state.announced);
   const eventsOf = ({ id }: Problem): ProblemEvents => {
     const opened = announced.get(`problem ${id}`);
@@ -211,7 +210,7 @@ export async function readProblems(
     services: serviceCounts(state).filter(({ name }) => access.readsWhole('service', name)),
   };
   function* steps(): Work<ListedProblem[]> {
-    const all = keepsFlapping ? withFlapping(state, now, yield* listing) : yield* listing;
+    const all = yield* listing;
     const open = yield* filterSliced(all, (problem) => problem.ended === null && isWanted(problem));
     if (open.length === 0) return [];
     const notifications = yield* notificationsOf(

@@ -6,7 +6,7 @@
 
 import { receiversIn } from '../../../../proto/schema/notify/routes.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 import {
   type Acknowledgement,
   type AckTarget,

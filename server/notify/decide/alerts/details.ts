@@ -2,7 +2,7 @@
 
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 import { withResult } from '../../alert-list.ts';
 import { never } from '../../now.ts';
 import type { Pass } from '../reconcile/pass.ts';

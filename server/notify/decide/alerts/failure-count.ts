@@ -1,5 +1,5 @@
 /**
- * Counts the failures of each check, node and service, which decides when it begins to flap. See `flapping.ts`.
+ * Counts the failures of each check, node and service, which decides when it begins to flap. See `phaseOf`.
  *
  * A failure counts once an alert about it is due, also if that is only the alert of the event log. So
  * failures in maintenance or behind a failed parent do not make the next real failure look like flapping.
@@ -11,11 +11,19 @@ import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { lastRemovalClusterMs } from '../../../state/fsm/availability/state.ts';
+import {
+  type Failures,
+  type FlapSubject,
+  flapName,
+  isFailing,
+  lastingMs,
+  type Period,
+  periodOf,
+  windowMs,
+} from '../../../state/fsm/notify/flaps.ts';
 import { never } from '../../now.ts';
-import { flapName, type Period } from '../../records/problem-records.ts';
 import { inputOf } from '../reconcile/inputs.ts';
 import type { Pass } from '../reconcile/pass.ts';
-import { type Failures, type FlapSubject, isFailing, lastingMs, periodOf, windowMs } from './flapping.ts';
 
 const failuresMin = 3;
 
@@ -65,7 +73,7 @@ function withChange(
 
 /** Counts the failure of `problem` if its first alert has just become due. Call it after `findPending`. */
 export function countFailure(pass: Pass, problem: Problem): void {
-  const before = pass.before.progress.get(problem.id)?.due ?? [];
+  const before = pass.before.records.get(problem.id)?.due ?? [];
   for (const { severity, severityOffset, isNotified } of pass.record(problem.id)!.due) {
     if (
       isNotified ||

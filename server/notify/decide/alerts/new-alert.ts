@@ -4,10 +4,11 @@
 
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 import { hostOfProblem, sharedLabels, shortResult } from '../../alert-list.ts';
 import type { Alert } from '../../notification.ts';
 import type { Pass } from '../reconcile/pass.ts';
+import type { AlertGroup } from '../reconcile/pending-queue.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
 import { waitMsOf } from '../routing/routing.ts';
 import { hasEarlierFailure } from './failure-count.ts';
@@ -21,7 +22,7 @@ import { toldWarning, untoldOf } from './warnings.ts';
 export function newAlert(
   pass: Pass,
   receiver: ReceiverInput,
-  { kind, scope }: Pick<Incident, 'kind' | 'scope'>,
+  { kind, scope, incident }: Pick<AlertGroup, 'kind' | 'scope' | 'incident'>,
   pending: PendingAlert,
 ): ToldAlert {
   const { problem, severity, recipient } = pending;
@@ -45,6 +46,7 @@ export function newAlert(
   return {
     key: problem.key,
     problem: problem.id,
+    number: (incident?.number ?? 0) + 1,
     alert: severity === problem.severity ? alert : { ...alert, status: severity },
     ...(earlierHealthyMs !== 0 && { earlierHealthyMs }),
     severity,

@@ -5,9 +5,10 @@
 
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import type { PendingRecord } from '../../../state/fsm/notify/problem-records.ts';
+import { deliveryOf, type ReceiverRecord } from '../../../state/fsm/notify/receipts.ts';
 import { never } from '../../now.ts';
-import type { PendingRecord } from '../../records/problem-records.ts';
 import { isOnlyNamed } from '../incidents/named.ts';
 import { isBeforeLoss } from '../lost-history.ts';
 import { longestWait } from '../reasons/list.ts';
@@ -94,7 +95,7 @@ export function findPending(
   const known = mostSevere(all);
   for (const problem of problems) {
     notePeriod(pass, problem, receiver.name);
-    const due = dueOf(pass, problem, receiver.name, known);
+    const due = dueOf(pass, problem, receiver, known);
     if (due === null) continue;
     const { severity, atClusterMs } = due;
     if (problem.ended?.status !== 'alive' && pass.hasReached(atClusterMs - defaultDelayMs))
@@ -162,12 +163,12 @@ function isEnding(problem: Problem, known: KnownAlert | undefined): boolean {
 function dueOf(
   pass: Pass,
   problem: Problem,
-  receiver: string,
+  { name: receiver, record: receiverRecord }: ReceiverInput,
   known: KnownAlert | undefined,
 ): PendingRecord | null {
   const { clusterMs } = pass.now;
   const { severityOffset } = problem;
-  const record = pass.before.progress.get(problem.id);
+  const record = pass.before.records.get(problem.id);
   const before = record?.due.find((due) => due.receiver === receiver);
   for (const severity of severitiesOf(problem)) {
     const isCurrent = problem.ended === null && severity === problem.severity;
@@ -178,7 +179,7 @@ function dueOf(
     // notified if it lasted long enough.
     const isMissed = !wasNotified && (record?.severity === severity || isUnseenAs(pass, problem, severity));
     if (!isCurrent && !isWaiting && !isMissed) continue;
-    if (knows(pass, problem, severity, known))
+    if (knows(pass, problem, severity, known) && !mustSendElsewhere(pass, problem, known!, receiverRecord))
       return { receiver, severity, severityOffset, atClusterMs: same?.atClusterMs ?? -1, isNotified: true };
     const recipient = pass.recipient(problem, receiver, severity);
     // A problem that was critical only while it was suppressed or acknowledged is not told as critical
@@ -198,7 +199,12 @@ function dueOf(
 }
 
 /** Whether `known` has told the receiver all that a new alert with this severity would. */
-function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownAlert | undefined): boolean {
+export function knows(
+  pass: Pass,
+  problem: Problem,
+  severity: Severity,
+  known: KnownAlert | undefined,
+): boolean {
   if (known === undefined || isEnding(problem, known) || isOnlyNamed(known.incident)) return false;
   const { told } = known;
   // After a loss of history the receiver is told again, as soon as the check has a result.
@@ -210,4 +216,18 @@ function knows(pass: Pass, problem: Problem, severity: Severity, known: KnownAle
   if (told.isAcknowledged && problem.ended === null && !pass.isAcknowledged(problem, known.incident.receiver))
     return false;
   return !hasFurtherFinding(pass.record(problem.id)?.warning, told);
+}
+
+/** A new destination must stay this long, so that a series of changes does not repeat all problems each time. */
+const settleMs = 3_000;
+
+/** Whether the alert went to an earlier destination of the receiver, and must now go to the present one. */
+function mustSendElsewhere(
+  pass: Pass,
+  problem: Problem,
+  { incident, told }: KnownAlert,
+  receiver: ReceiverRecord | undefined,
+): boolean {
+  if (problem.ended !== null || deliveryOf(incident, told, receiver) !== 'elsewhere') return false;
+  return pass.hasReached((receiver?.changedClusterMs ?? -never) + settleMs);
 }

@@ -19,7 +19,7 @@
 
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { toldWarning } from './warnings.ts';
 

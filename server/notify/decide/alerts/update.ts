@@ -5,7 +5,7 @@
 
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 import type { IndexedAlert } from '../reconcile/incident-index.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';

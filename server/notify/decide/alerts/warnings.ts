@@ -20,10 +20,11 @@ import {
 } from '../../../../proto/schema/check-cause-kinds.ts';
 import type { RouteConfig } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
+import { type Period, untoldName } from '../../../state/fsm/notify/flaps.ts';
+import type { ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import type { ProblemRecord } from '../../../state/fsm/notify/problem-records.ts';
 import { findingsIn } from '../../../state/upgrade/findings-in-output.ts';
 import { never } from '../../now.ts';
-import { type Period, type ProblemRecord, untoldName } from '../../records/problem-records.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { type Recipient, waitMsOf } from '../routing/routing.ts';
 import { hasEarlierFailure } from './failure-count.ts';
@@ -78,7 +79,7 @@ function hasOthers(findings: readonly string[], known: readonly string[]): boole
 export function warningOf(pass: Pass, problem: Problem, isAcknowledged: boolean): Warning {
   const isPresent = problem.severity === 'warning' && problem.ended === null && problem.paused === '';
   if (!isPresent) return undefined;
-  const before = pass.before.progress.get(problem.id)?.warning;
+  const before = pass.before.records.get(problem.id)?.warning;
   const findings = findingsOfProblem(pass, problem);
   const isSame = before && !hasOthers(findings, before.findings) && !hasOthers(before.findings, findings);
   return {
@@ -108,7 +109,7 @@ function toldAlertOf(pass: Pass, problem: Problem, receiver: string): ToldAlert 
 function periodsOf(pass: Pass, problem: Problem, receiver: string) {
   const { clusterMs } = pass.now;
   const stored = pass.before.flap.get(untoldName(receiver, problem.key))?.periods ?? [];
-  const warning = pass.before.progress.get(problem.id)?.warning;
+  const warning = pass.before.records.get(problem.id)?.warning;
   const told = warning && toldAlertOf(pass, problem, receiver);
   const isUntold = (!told && !warning?.acknowledgedFindings) || hasFurtherFinding(warning, told);
   const fromClusterMs = warning?.sinceClusterMs ?? clusterMs;

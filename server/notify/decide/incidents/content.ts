@@ -4,11 +4,11 @@ import { builtInChecks } from '../../../../proto/schema/built-in-checks.ts';
 import type { Problem, ProblemSubject } from '../../../../proto/schema/rpc/problems.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { isCausedBy } from '../../../state/fsm/causes/held-back.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import type { NewNotification, QueuedNotification } from '../../../state/fsm/notify/notifications.ts';
 import { mayStateDurations } from '../../../state/fsm/unconfirmed-stop.ts';
 import { alertsPerHost, hostOfAlert, namedAlertsMax, orderedAlerts, withResult } from '../../alert-list.ts';
 import { type Alert, alertsMax, eventLogReceiver, type NotificationKind } from '../../notification.ts';
-import type { NewNotification, QueuedNotification } from '../../records/records.ts';
 import {
   causeLines,
   commentLines,
@@ -33,7 +33,7 @@ import { activeRecipient, recipientsOf } from '../routing/routing.ts';
 
 type Content = Pick<
   QueuedNotification,
-  'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open' | 'hasNoAckLink'
+  'kind' | 'severity' | 'alerts' | 'total' | 'note' | 'context' | 'open' | 'hasNoAckLink' | 'informedPlaces'
 > & {
   /** The alerts that `alerts` leaves out. */
   readonly unlisted?: readonly Alert[];

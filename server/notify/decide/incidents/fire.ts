@@ -1,14 +1,15 @@
 /** Adds pending alerts to a new or existing incident, and creates the notification about them. */
 
 import { hash } from 'node:crypto';
-import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import { deliveryOf } from '../../../state/fsm/notify/receipts.ts';
 import { alertBytes, alertBytesMax } from '../../alert-list.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { overText } from '../../word/context-text.ts';
 import { isAboutNode } from '../../word/message-text.ts';
 import { withCause } from '../../word/summary.ts';
 import { newAlert } from '../alerts/new-alert.ts';
-import { isNew, type PendingAlert } from '../alerts/pending.ts';
+import { isNew, knows, type PendingAlert } from '../alerts/pending.ts';
 import { isOpen, nextAlert, problemOf } from '../alerts/states.ts';
 import { updatedAlert } from '../alerts/update.ts';
 import type { Pass } from '../reconcile/pass.ts';
@@ -30,7 +31,7 @@ export function fire(
   group: AlertGroup,
   older: readonly PendingAlert[],
 ): Incident[] {
-  const before = group.incident?.members ?? [];
+  const before = group.incident?.alerts ?? [];
   const knownCount = group.pending.filter(
     ({ known }) => known && known.incident.id === group.incident?.id,
   ).length;
@@ -60,7 +61,7 @@ export function fire(
   const incident = {
     ...(group.incident ?? newIncident(pass, receiver.name, group, alerts[0]!)),
     scope: group.scope,
-    members: alerts,
+    alerts,
   };
   const isToldAsOver =
     group.lane === returnedLane ||
@@ -78,11 +79,23 @@ export function fire(
   // The end of a flapping alert waits, so its first message says that, also if this failure has lasted.
   const isFlapping =
     content.kind === 'firing' && pending.every(isNew) && failing.every(({ flapping }) => flapping !== 'no');
-  if (!isFlapping) return [notify(pass, incident, content)];
+  if (!isFlapping)
+    return [notify(pass, incident, { ...content, ...informedPlacesOf(pass, receiver, group) })];
   const kind = failing.every(({ flapping }) => flapping === 'yes') ? 'flapping' : 'firing';
   const context = [flappingText, content.context ?? []].flat().join('\n');
   const text = receiver.name !== eventLogReceiver && { context };
   return [notify(pass, incident, { ...content, kind, ...text })];
+}
+
+/** If a mail only repeats an incident for further recipients, the earlier recipients do not get it again. */
+function informedPlacesOf(pass: Pass, { record }: ReceiverInput, { incident, pending }: AlertGroup) {
+  const places = incident?.receipt?.places ?? [];
+  const isRepeated = ({ problem, severity, known }: PendingAlert) =>
+    known?.incident.id === incident!.id &&
+    deliveryOf(known.incident, known.told, record) === 'elsewhere' &&
+    knows(pass, problem, severity, known);
+  const hasStayed = places.some((place) => record?.places?.includes(place));
+  return hasStayed && pending.length > 0 && pending.every(isRepeated) ? { informedPlaces: places } : {};
 }
 
 const flappingText =
@@ -99,15 +112,15 @@ function isOverAlready(pass: Pass, { incident, pending }: AlertGroup): boolean {
 
 /** Sends only the end of a new incident. A message that says "is down" would be untrue. */
 function tellAsOver(pass: Pass, receiver: ReceiverInput, incident: Incident): Incident[] {
-  const members = incident.members.map((told) => {
+  const alerts = incident.alerts.map((told) => {
     const next = updatedAlert(pass, receiver, incident, told);
     return { ...next, alert: withCause(next.alert, told.alert) };
   });
-  const nodes = members.length === 1 ? 'This node was down, and was' : 'These nodes were down, and were';
-  const context = members.every(({ alert }) => isAboutNode(alert))
+  const nodes = alerts.length === 1 ? 'This node was down, and was' : 'These nodes were down, and were';
+  const context = alerts.every(({ alert }) => isAboutNode(alert))
     ? `${nodes} back before that could be notified`
-    : overText(members.map((told) => problemOf(pass, told)));
-  notify(pass, { ...incident, members }, { ...contentOf('resolved', members), context });
+    : overText(alerts.map((told) => problemOf(pass, told)));
+  notify(pass, { ...incident, alerts }, { ...contentOf('resolved', alerts), context });
   return [];
 }
 
@@ -162,5 +175,5 @@ function newIncident(
   // is sent in HTTP and mail headers, which do not allow all characters.
   const digest = hash('sha256', `${lane} ${scope} ${input.previous.sequence}`);
   const id = `${input.logId.slice(0, 8)}-${first.alert.offset}-${digest.slice(0, 8)}`;
-  return { id, receiver, kind, lane, scope, hasEnded: false, number: 0, notifiedClusterMs: 0, members: [] };
+  return { id, receiver, kind, lane, scope, hasEnded: false, number: 0, notifiedClusterMs: 0, alerts: [] };
 }

@@ -1,10 +1,10 @@
 /** Says for the state of one alert when its incident needs a follow-up. `follow-up.ts` sends these. */
 
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
-import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import { lastingClusterMsOf } from '../../../state/fsm/notify/flaps.ts';
+import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 import { alertBytes } from '../../alert-list.ts';
 import { never } from '../../now.ts';
-import { lastingClusterMsOf } from '../alerts/flapping.ts';
 import { isOpen, problemOf, stateOf } from '../alerts/states.ts';
 import { needsAttention } from '../alerts/update.ts';
 import type { AlertSummary } from '../reconcile/alert-summary.ts';

@@ -1,5 +1,5 @@
 import { joinNames } from '../../../../proto/wording/join-names.ts';
-import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
 import { shortOutput, withResult } from '../../alert-list.ts';
@@ -38,7 +38,7 @@ function alertsWith(
   { incident, summaries }: IndexedIncident,
   fits: (summary: AlertSummary) => boolean,
 ): ToldAlert[] {
-  return incident.members.filter((_, position) => fits(summaries.get(position)));
+  return incident.alerts.filter((_, position) => fits(summaries.get(position)));
 }
 
 /**
@@ -62,10 +62,10 @@ export function followUp(pass: Pass, receiver: ReceiverInput, indexed: IndexedIn
   const isLate =
     receiver.isForPeople &&
     (outbox.isWaiting(summaryLane) || outbox.isCollecting || (isWaiting && outbox.isUnreachable));
-  const hasEnded = isLate ? !incident.members.some(isOpen) : summary.recovered === incident.members.length;
+  const hasEnded = isLate ? !incident.alerts.some(isOpen) : summary.recovered === incident.alerts.length;
   if (hasEnded) return resolve(pass, receiver, incident, isLate);
   // The end of a critical problem is told at once, whether the check is passing or a warning afterwards.
-  if (incident.kind === 'single' && stateOf(incident.members[0]!) === 'improved')
+  if (incident.kind === 'single' && stateOf(incident.alerts[0]!) === 'improved')
     return correct(pass, indexed);
   const next = acknowledge(pass, receiver, indexed);
   if (next !== null) return next;
@@ -99,12 +99,12 @@ function tellsEnd(told: ToldAlert, isLate: boolean): boolean {
 }
 
 function resolve(pass: Pass, receiver: ReceiverInput, incident: Incident, isLate: boolean): Incident | null {
-  const alerts = incident.members
+  const alerts = incident.alerts
     .filter((told) => tellsEnd(told, isLate))
     .map((told) => withEndedChecks(pass, incident, told));
   if (alerts.length === 0) return null;
   const content = contentOf(endKindOf(alerts), alerts);
-  const ended = notify(pass, { ...incident, members: alerts, hasEnded: true }, content);
+  const ended = notify(pass, { ...incident, alerts, hasEnded: true }, content);
   return receiver.refreshResolvedMs > 0 ? ended : null;
 }
 
@@ -125,9 +125,9 @@ function resolvePartly(
   );
   if (!pass.hasReached(dueClusterMs)) return null;
   const recovered = alertsWith(indexed, (each) => each.recovered > 0);
-  const failing = confirmedAlerts(pass.input.state, incident.members.filter(isOpen));
+  const failing = confirmedAlerts(pass.input.state, incident.alerts.filter(isOpen));
   const gone = new Set(recovered);
-  const next = { ...incident, members: incident.members.filter((told) => !gone.has(told)) };
+  const next = { ...incident, alerts: incident.alerts.filter((told) => !gone.has(told)) };
   const listed = recovered.filter((told) => tellsEnd(told, intervalMs === 0));
   if (listed.length === 0) return next;
   const { severity, alerts, total } = contentOf('firing', failing);
@@ -158,7 +158,7 @@ function acknowledge(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncide
   // The state machine can forget an acknowledgement between two steps of a pass. The next pass then updates
   // the summary.
   if (news.length === 0) return null;
-  const alerts = incident.members.map((told) =>
+  const alerts = incident.alerts.map((told) =>
     added.has(told)
       ? nextAlert(pass, incident.receiver, told, { kind: 'told of the acknowledgement' })
       : told,
@@ -172,7 +172,7 @@ function acknowledge(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncide
   const context = commentLines([...added].flatMap(commentsOf)).join('\n');
   return notify(
     pass,
-    { ...incident, members: alerts },
+    { ...incident, alerts },
     {
       ...contentOf('acknowledged', confirmedAlerts(pass.input.state, listed)),
       note: joinNames([...new Set(news.map(({ by }) => by))]),
@@ -187,7 +187,7 @@ function acknowledge(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncide
  */
 function correct(pass: Pass, { incident, summaries }: IndexedIncident): Incident {
   const listed: ToldAlert[] = [];
-  const alerts = incident.members.map((told, position) => {
+  const alerts = incident.alerts.map((told, position) => {
     const isImproved = stateOf(told) === 'improved';
     const keepsFailing = !isImproved && summaries.get(position).outdatedClusterMs <= pass.now.clusterMs;
     const kind = keepsFailing ? 'told that it keeps failing' : 'listed';
@@ -198,7 +198,7 @@ function correct(pass: Pass, { incident, summaries }: IndexedIncident): Incident
     } else if (isOpen(next)) listed.push(next);
     return next;
   });
-  return notify(pass, { ...incident, members: alerts }, failingContent(pass, incident, listed));
+  return notify(pass, { ...incident, alerts }, failingContent(pass, incident, listed));
 }
 
 /** Sends a reminder when `repeat` has passed since the last notification. */
@@ -206,15 +206,15 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
   const { incident, summary } = indexed;
   if (!pass.hasReached(incident.notifiedClusterMs + summary.repeatMs)) return null;
   // The correction that is about to follow takes the place of this reminder.
-  if (incident.members.some((told) => stateOf(told) === 'improved')) return null;
+  if (incident.alerts.some((told) => stateOf(told) === 'improved')) return null;
   const massFailureOf = massFailuresOf(pass, receiver);
   const main = massFailureOf(indexed);
   if (main !== undefined && main !== indexed) return { ...incident, notifiedClusterMs: pass.now.clusterMs };
   const others = main
     ? [...pass.before.incidents.values()].filter((each) => each !== main && massFailureOf(each) === main)
     : [];
-  const alerts = incident.members.map((told) => nextAlert(pass, incident.receiver, told, { kind: 'listed' }));
-  const open = [...others.flatMap((each) => each.incident.members), ...alerts].filter(
+  const alerts = incident.alerts.map((told) => nextAlert(pass, incident.receiver, told, { kind: 'listed' }));
+  const open = [...others.flatMap((each) => each.incident.alerts), ...alerts].filter(
     (told) => told.current === told.severity,
   );
   // People are not reminded of what is acknowledged or in maintenance. A program may need the complete list.
@@ -227,7 +227,7 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
   });
   return notify(
     pass,
-    { ...incident, members: alerts },
+    { ...incident, alerts },
     { ...failingContent(pass, incident, listed, true), kind: 'repeat' },
   );
 }
@@ -256,7 +256,7 @@ function massFailuresOf(pass: Pass, { name, isForPeople }: ReceiverInput) {
  */
 function refresh(pass: Pass, { refreshMs }: ReceiverInput, incident: Incident): void {
   if (refreshMs === null) return;
-  const { notifiedClusterMs, hasEnded, members: alerts } = incident;
+  const { notifiedClusterMs, hasEnded, alerts } = incident;
   const count = Math.floor((pass.input.previous.atClusterMs - notifiedClusterMs) / refreshMs);
   if (!pass.hasReached(notifiedClusterMs + (count + 1) * refreshMs)) return;
   // Alertmanager resolves every alert that the repeats leave out or show as ended.

@@ -4,7 +4,7 @@
  */
 
 import { severitySinceWallMs } from '../../../../proto/schema/problem-json.ts';
-import type { Incident } from '../../../state/fsm/notify/table.ts';
+import type { Incident } from '../../../state/fsm/notify/incidents.ts';
 import { alertBytesMax } from '../../alert-list.ts';
 import { earliest, never } from '../../now.ts';
 import { combinedLane } from '../../records/records.ts';
@@ -146,7 +146,7 @@ function takesOverGroup(
   { isForPeople, staysAcknowledged, outbox }: ReceiverInput,
   incident: Incident,
 ): boolean {
-  const isAlone = incident.kind === 'group' && incident.members.length === 1;
+  const isAlone = incident.kind === 'group' && incident.alerts.length === 1;
   return isAlone && !isForPeople && !staysAcknowledged && !outbox.isWaiting(incident.lane);
 }
 

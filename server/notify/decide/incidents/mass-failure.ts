@@ -12,7 +12,7 @@
  * Times are cluster time in milliseconds.
  */
 
-import type { Incident } from '../../../state/fsm/notify/table.ts';
+import type { Incident } from '../../../state/fsm/notify/incidents.ts';
 import { hostOfProblem } from '../../alert-list.ts';
 import { earliest, never } from '../../now.ts';
 import { combinedLane } from '../../records/records.ts';
@@ -143,7 +143,7 @@ function byKind(
  * Whether the receiver knows from `incident` that failures of this kind are widespread, so that more of them
  * can wait for the next update. A full disk therefore never waits for an update about dead hosts.
  */
-function isWidespreadIn(pass: Pass, { members: alerts, scope, number }: Incident, kind: string): boolean {
+function isWidespreadIn(pass: Pass, { alerts, scope, number }: Incident, kind: string): boolean {
   const told = alerts.find(({ current, problem }) => {
     pass.work += 1;
     return current !== null && kindOf({ problem: pass.problem(problem)!, severity: current }) === kind;

@@ -3,14 +3,14 @@
  * receiver hear the end, and replaces no notification that its own routes send.
  */
 import { hash } from 'node:crypto';
-import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 
 export function namedIncident(logId: string, receiver: string, told: ToldAlert): Incident {
   const { key, alert, notifiedClusterMs } = told;
   return {
     ...{ receiver, kind: 'single', lane: key, scope: '', hasEnded: false, number: 0, notifiedClusterMs },
     id: `${logId.slice(0, 8)}-${alert.offset}-${hash('sha256', key).slice(0, 8)}`,
-    members: [{ ...told, notifiesEnd: true }],
+    alerts: [{ ...told, number: 0, notifiesEnd: true }],
   };
 }
 

@@ -3,7 +3,7 @@
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { HoldingRoot } from '../../../state/fsm/causes/held-back.ts';
-import type { SuppressionKind } from '../../records/problem-records.ts';
+import type { SuppressionKind } from '../../../state/fsm/notify/problem-records.ts';
 import type { Recipient } from '../routing/routing.ts';
 
 /**

@@ -66,7 +66,7 @@ export function startPeriod({ before, input }: Pass, problem: Problem): Suppress
   const { id, isStarting, ended, kind, serviceName } = problem;
   if (isStarting && kind === 'service' && stoppedHosts(input.state, serviceName).length > 1)
     return { kind: 'start_period', reason: 'its hosts were just shut down, and may only be rebooting' };
-  const record = ended?.status === 'passing' ? before.progress.get(id) : undefined;
+  const record = ended?.status === 'passing' ? before.records.get(id) : undefined;
   const wasRechecked =
     record?.suppressedBy === 'start_period' && (record.releasedClusterMs !== null || record.ended !== null);
   return isStarting || wasRechecked
@@ -81,7 +81,7 @@ export function startPeriod({ before, input }: Pass, problem: Problem): Suppress
  */
 export function recheck(pass: Pass, problem: Problem): Suppression | null {
   const { state, isRechecked } = pass.input;
-  const { suppressedBy, releasedClusterMs = null, parent = '' } = pass.before.progress.get(problem.id) ?? {};
+  const { suppressedBy, releasedClusterMs = null, parent = '' } = pass.before.records.get(problem.id) ?? {};
   const kind = suppressedBy === undefined ? firstKindOf(problem) : suppressedBy;
   if (kind === null || kind === 'unconfirmed') return null;
   // A stale check can become critical while it has time to recover, and then needs a new result too.

@@ -169,6 +169,6 @@ function isOver({ problem, severity }: Question): boolean {
 
 /** Whether the alert was due at the last pass, and only waited for other alerts to share its notification. */
 function wasDue({ before }: Pass, { problem, recipient }: Question): boolean {
-  const pending = before.progress.get(problem.id)?.due ?? [];
+  const pending = before.records.get(problem.id)?.due ?? [];
   return pending.some(({ receiver, isNotified }) => receiver === recipient.receiver && !isNotified);
 }

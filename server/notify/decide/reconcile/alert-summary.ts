@@ -2,7 +2,7 @@
  * Sums up the alerts of an incident. Whether the incident needs a notification follows from this summary
  * alone, so a change of one alert does not require a look at the other 1,999.
  */
-import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
+import type { ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 import { never } from '../../now.ts';
 
 /** Describes one alert, or several alerts together. Times are cluster time in milliseconds. */

@@ -1,4 +1,9 @@
-import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import {
+  type Incident,
+  type IncidentHead,
+  nameOf,
+  type ToldAlert,
+} from '../../../state/fsm/notify/incidents.ts';
 import { type AlertSummary, SummaryTree } from './alert-summary.ts';
 import { MultiMap } from './multi-map.ts';
 
@@ -22,7 +27,7 @@ export class IndexedIncident {
   }
 
   get incident(): Incident {
-    if (this.#changed !== null) this.incident = { ...this.#incident, members: this.#changed };
+    if (this.#changed !== null) this.incident = { ...this.#incident, alerts: this.#changed };
     return this.#incident;
   }
 
@@ -41,7 +46,7 @@ export class IndexedIncident {
   }
 
   setAlert(position: number, told: ToldAlert): void {
-    this.#changed ??= [...this.#incident.members];
+    this.#changed ??= [...this.#incident.alerts];
     this.#changed[position] = told;
   }
 }
@@ -61,11 +66,6 @@ export class IndexedAlert {
   get incident(): IncidentHead {
     return this.indexed.head;
   }
-}
-
-/** Returns `RECEIVER/ID`, the key of an incident in `Notified`. */
-export function nameOf({ receiver, id }: Pick<Incident, 'receiver' | 'id'>): string {
-  return `${receiver}/${id}`;
 }
 
 export class IncidentIndex {
@@ -126,7 +126,7 @@ export class IncidentIndex {
       this.#byLane.add(`${incident.receiver}/${incident.lane}`, indexed);
     }
     indexed.incident = incident;
-    this.#replaceAlerts(indexed, incident.hasEnded ? [] : incident.members, onChange);
+    this.#replaceAlerts(indexed, incident.hasEnded ? [] : incident.alerts, onChange);
     return indexed;
   }
 

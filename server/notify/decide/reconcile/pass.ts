@@ -1,12 +1,22 @@
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { ToldAlert } from '../../../state/fsm/notify/table.ts';
+import {
+  type Failures,
+  type Flap,
+  type FlapPhase,
+  type FlapSubject,
+  failuresInAlerts,
+  failuresInRecord,
+  flapName,
+  phaseOf,
+} from '../../../state/fsm/notify/flaps.ts';
+import type { ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import type { NewNotification } from '../../../state/fsm/notify/notifications.ts';
+import type { ProblemRecord } from '../../../state/fsm/notify/problem-records.ts';
 import type { Acknowledgement } from '../../../state/fsm/problems/acknowledgements.ts';
 import { type Inputs, inputKinds } from '../../../state/fsm/problems/change-feed.ts';
 import { endClusterMsOf } from '../../../state/fsm/problems/start-period.ts';
 import { earliest, type Now, never } from '../../now.ts';
-import { type Flap, flapName, type ProblemRecord } from '../../records/problem-records.ts';
-import type { NewNotification } from '../../records/records.ts';
 import {
   acknowledgementsOf,
   oneForEachPerson,
@@ -14,14 +24,6 @@ import {
   stops,
   withoutStopped,
 } from '../alerts/acknowledgement.ts';
-import {
-  type Failures,
-  type FlapPhase,
-  type FlapSubject,
-  failuresInAlerts,
-  failuresInRecord,
-  phaseOf,
-} from '../alerts/flapping.ts';
 import type { Suppression } from '../reasons/reason.ts';
 import { formerSubjects } from '../routing/instance-subjects.ts';
 import { forRoutes, namedReceivers } from '../routing/named-receivers.ts';
@@ -39,7 +41,7 @@ import { StepBudget } from './steps.ts';
 import type { Notified, ReconcileInput } from './types.ts';
 
 /** The problems, and what the receivers were told before this step. */
-export interface Known extends Pick<Notified, 'progress' | 'flap'> {
+export interface Known extends Pick<Notified, 'records' | 'flap'> {
   readonly problems: KnownProblems;
   readonly incidents: IncidentIndex;
 }
@@ -150,7 +152,7 @@ export class Pass {
   }
 
   record(id: string): ProblemRecord | undefined {
-    return this.changedRecords.get(id) ?? this.before.progress.get(id);
+    return this.changedRecords.get(id) ?? this.before.records.get(id);
   }
 
   /**
@@ -161,7 +163,7 @@ export class Pass {
     const named = namedReceivers(this.input.state, problem);
     if (named !== undefined) this.inputs.add(inputOf('definitions', ''));
     const isFailing = problem.ended === null && problem.paused === '';
-    return named ?? (isFailing ? [] : (this.before.progress.get(problem.id)?.receivers ?? []));
+    return named ?? (isFailing ? [] : (this.before.records.get(problem.id)?.receivers ?? []));
   }
 
   recipients(problem: Problem, severity = problem.severity): readonly Recipient[] {

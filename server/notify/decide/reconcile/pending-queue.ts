@@ -2,7 +2,7 @@
  * Keeps the results of `findPending` for one receiver from pass to pass: the alerts that wait for their
  * notification, and the times by which mass failures are detected.
  */
-import type { Incident } from '../../../state/fsm/notify/table.ts';
+import type { Incident } from '../../../state/fsm/notify/incidents.ts';
 import { never } from '../../now.ts';
 import type { DueTime, FoundAlerts, PendingAlert } from '../alerts/pending.ts';
 import { MultiMap } from './multi-map.ts';

@@ -7,7 +7,7 @@ import { failedInSilenceOrMaintenance } from '../../../../proto/schema/problem-j
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { withoutEnd } from '../../../../proto/text/shorten.ts';
 import { waitOf } from '../../../state/fsm/causes/graph.ts';
-import type { ProblemRecord } from '../../records/problem-records.ts';
+import type { ProblemRecord } from '../../../state/fsm/notify/problem-records.ts';
 import { warningOf } from '../alerts/warnings.ts';
 import type { Pass } from './pass.ts';
 
@@ -18,7 +18,7 @@ const reasonLengthMax = 200;
  * it.
  */
 export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
-  const before = pass.before.progress.get(problem.id);
+  const before = pass.before.records.get(problem.id);
   const isOpen = problem.ended === null;
   if (!isOpen && before === undefined && !isUnseen(pass, problem)) return null;
   const suppression = pass.suppression(problem);
@@ -107,5 +107,5 @@ export function isUnseenAs(pass: Pass, problem: Problem, severity: Severity): bo
   // fell between the previous pass and this pass, and so still has to be notified. Assume so
   // only if the problem is new or was a warning at the previous pass. Otherwise the critical phase may belong
   // to a failure long ago, because a reopened problem keeps its `criticalSinceWallMs`.
-  return problem.offset > pass.seenOffset || pass.before.progress.get(problem.id)?.severity === 'warning';
+  return problem.offset > pass.seenOffset || pass.before.records.get(problem.id)?.severity === 'warning';
 }

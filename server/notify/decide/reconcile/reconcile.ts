@@ -19,7 +19,9 @@ import { runAtOnce } from '../../../../proto/runtime/slices/scheduler.ts';
 import { failedInSilenceOrMaintenance } from '../../../../proto/schema/problem-json.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { behind } from '../../../state/fsm/causes/graph.ts';
-import type { Incident, ToldAlert } from '../../../state/fsm/notify/table.ts';
+import { type Flap, hasExpired } from '../../../state/fsm/notify/flaps.ts';
+import { type Incident, nameOf, type ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import type { ProblemRecord } from '../../../state/fsm/notify/problem-records.ts';
 import { isSameData } from '../../../state/fsm/plain-data.ts';
 import type { ProblemChanges } from '../../../state/fsm/problems/change-feed.ts';
 import { inputKinds } from '../../../state/fsm/problems/change-feed.ts';
@@ -27,7 +29,6 @@ import { allRows, rowWithKey } from '../../../state/fsm/problems/state.ts';
 import { type State, tableIndex } from '../../../state/fsm/state.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { never } from '../../now.ts';
-import { type Flap, hasExpired, type ProblemRecord } from '../../records/problem-records.ts';
 import { countFailure, noteChanges } from '../alerts/failure-count.ts';
 import { type FoundAlerts, findPending, receiversOf } from '../alerts/pending.ts';
 import { updatedAlert } from '../alerts/update.ts';
@@ -41,7 +42,7 @@ import { additionTo, alertUpdate, standInOf } from '../subscribers/alert-events.
 import { endWithoutProblem } from '../subscribers/event-content.ts';
 import { addProblemUpdates } from '../subscribers/problem-events.ts';
 import { Deadlines } from './deadlines.ts';
-import { IncidentIndex, type IndexedAlert, type IndexedIncident, nameOf } from './incident-index.ts';
+import { IncidentIndex, type IndexedAlert, type IndexedIncident } from './incident-index.ts';
 import { AcknowledgementTracker, HoursTracker, inputOf, Readers, SilenceTracker } from './inputs.ts';
 import {
   isFailedStart,
@@ -131,7 +132,7 @@ export class Reconciler {
     const rows = [...allRows(state)];
     const budget = new StepBudget();
     yield* budget.forEach(rows, costOfRecord, (row) => this.#problems.set(row));
-    yield* budget.forEach(notified.progress, costOfRecord, ([id, record]) => {
+    yield* budget.forEach(notified.records, costOfRecord, ([id, record]) => {
       this.#records.set(id, record);
       if (this.#problems.get(id) === undefined) this.#onDeleted(id);
     });
@@ -147,7 +148,7 @@ export class Reconciler {
   adopt(incident: Incident): boolean {
     const isKnown = ({ key }: ToldAlert) =>
       this.#incidents.alertsOf(key).some((each) => each.incident.receiver === incident.receiver);
-    if (this.#incidents.get(incident) || incident.members.every(isKnown)) return false;
+    if (this.#incidents.get(incident) || incident.alerts.every(isKnown)) return false;
     this.#toFollowUp.add(this.#incidents.put(incident, true, (key) => this.#keys.add(key)));
     return true;
   }
@@ -165,13 +166,13 @@ export class Reconciler {
     const next = new Reconciler(setup);
     runAtOnce(next.load(setup.state, this.notified()));
     for (const [key, offset] of this.#seenOffsets) next.#seenOffsets.set(key, offset);
-    const { incident, progress, flap, subscriberUpdates } = this.#updates;
+    const { incident, records, flap, subscriberUpdates } = this.#updates;
     for (const each of [...subscriberUpdates, ...next.#updates.subscriberUpdates.splice(0)])
       next.#updates.subscriberUpdates.push(each);
     for (const [name, { before, indexed }] of incident)
       next.#updates.incident.set(name, { before, indexed: indexed && next.#incidents.get(indexed.head)! });
-    for (const [id, value] of progress)
-      if (!next.#updates.progress.has(id)) next.#updates.progress.set(id, value);
+    for (const [id, value] of records)
+      if (!next.#updates.records.has(id)) next.#updates.records.set(id, value);
     for (const [name, value] of flap) next.#updates.flap.set(name, value);
     return next;
   }
@@ -202,7 +203,7 @@ export class Reconciler {
   /** Returns a copy of what the receivers were told. */
   notified(): Notified {
     const incident = new Map([...this.#incidents.values()].map((each) => [nameOf(each.head), each.incident]));
-    return { incident, progress: new Map(this.#records), flap: new Map(this.#flap) };
+    return { incident, records: new Map(this.#records), flap: new Map(this.#flap) };
   }
 
   /**
@@ -214,7 +215,7 @@ export class Reconciler {
     const known = {
       problems: this.#problems,
       incidents: this.#incidents,
-      progress: this.#records,
+      records: this.#records,
       flap: this.#flap,
     };
     const pass = new Pass(input, known, suppressionOf, new StepBudget(costMax));
@@ -250,7 +251,7 @@ export class Reconciler {
       return null;
     }
     // The caller records all results in one step.
-    yield* pass.budget.spend((this.#updates.incident.size + this.#updates.progress.size) * recordCost);
+    yield* pass.budget.spend((this.#updates.incident.size + this.#updates.records.size) * recordCost);
     const result = {
       updates: this.#updates,
       notifications,
@@ -319,8 +320,8 @@ export class Reconciler {
     if (stored !== undefined) this.#problems.delete(stored);
     if (copy) this.#problems.set(copy);
     else if (this.#records.delete(id)) {
-      this.#updates.progress.set(id, null);
-      this.#updates.subscriberUpdates.push([endWithoutProblem(`problem ${id}`), `progress/${id}`]);
+      this.#updates.records.set(id, null);
+      this.#updates.subscriberUpdates.push([endWithoutProblem(`problem ${id}`), `problems/${id}`]);
     }
   }
 
@@ -426,13 +427,13 @@ export class Reconciler {
         yield* pass.budget.spend(1);
         const addition = additionTo(pass, indexed.incident, this.#heldKeys(indexed.incident));
         if (addition !== null)
-          this.#updates.subscriberUpdates.push([addition, `incident/${nameOf(indexed.head)}`]);
+          this.#updates.subscriberUpdates.push([addition, `incidents/${nameOf(indexed.head)}`]);
       }
     }
     this.#alertKeys.clear();
   }
 
-  #heldKeys({ members: alerts }: Incident): Iterable<string> {
+  #heldKeys({ alerts }: Incident): Iterable<string> {
     return this.#readers.of(inputOf('heldBy', alerts[0]!.key));
   }
 
@@ -554,11 +555,11 @@ export class Reconciler {
     // Subscribers are not told of an acknowledgement. After a restore, such an update would also open the
     // alert again.
     const isForSubscribers =
-      kind !== 'changed' || incident.members[0]?.severity !== old?.incident.members[0]?.severity;
+      kind !== 'changed' || incident.alerts[0]?.severity !== old?.incident.alerts[0]?.severity;
     if (incident.receiver === eventLogReceiver && isForSubscribers)
       this.#updates.subscriberUpdates.push([
         alertUpdate(pass, incident, kind === 'deleted', this.#heldKeys(incident)),
-        `incident/${name}`,
+        `incidents/${name}`,
       ]);
     if (kind === 'deleted') {
       this.#incidents.delete(old!, mark);
@@ -586,7 +587,7 @@ export class Reconciler {
     if (before !== undefined || !isPlainStart(stored, record, seenOffset)) this.#nextKeys.add(stored.key);
     if (isFinished) this.#records.delete(id);
     else this.#records.set(id, record);
-    if (!isFinished || before !== undefined) this.#updates.progress.set(id, isFinished ? null : record);
+    if (!isFinished || before !== undefined) this.#updates.records.set(id, isFinished ? null : record);
     if (!isFinished || isRow(stored)) return;
     this.#problems.delete(stored);
     this.#markProblem(stored, this.#nextKeys);
@@ -646,10 +647,10 @@ function costOfRecord(): number {
   return recordCost;
 }
 
-function costOfIncident({ members: alerts }: Incident): number {
+function costOfIncident({ alerts }: Incident): number {
   return (1 + alerts.length) * recordCost;
 }
 
 function noUpdates(): RecordUpdates {
-  return { incident: new Map(), progress: new Map(), flap: new Map(), subscriberUpdates: [] };
+  return { incident: new Map(), records: new Map(), flap: new Map(), subscriberUpdates: [] };
 }

@@ -2,16 +2,21 @@
 
 import type { NotifyConfig } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import type { Flap } from '../../../state/fsm/notify/flaps.ts';
+import type { Incident } from '../../../state/fsm/notify/incidents.ts';
+import type { NewNotification } from '../../../state/fsm/notify/notifications.ts';
+import type { ProblemRecord } from '../../../state/fsm/notify/problem-records.ts';
+import type { ReceiverRecord } from '../../../state/fsm/notify/receipts.ts';
+import type { NotifyTables } from '../../../state/fsm/notify/rows.ts';
 import type { SubscriberUpdate } from '../../../state/fsm/notify/subscriber-updates.ts';
-import { entriesOf, type Incident, type SavedRecords } from '../../../state/fsm/notify/table.ts';
 import type { State } from '../../../state/fsm/state.ts';
 import type { ReceiverTraits } from '../../notification.ts';
 import type { Now } from '../../now.ts';
-import type { Flap, ProblemRecord } from '../../records/problem-records.ts';
-import type { NewNotification } from '../../records/records.ts';
 import type { IndexedIncident } from './incident-index.ts';
 
 export interface ReceiverInput extends ReceiverTraits {
+  /** Says where the receiver is now, and since when. */
+  readonly record?: ReceiverRecord | undefined;
   /** The receiver's queue of undelivered notifications. */
   readonly outbox: {
     readonly count: number;
@@ -50,17 +55,13 @@ export interface Notified {
   /** The incidents, keyed by `RECEIVER/ID`. */
   readonly incident: ReadonlyMap<string, Incident>;
   /** The notification state of each problem, by problem id. */
-  readonly progress: ReadonlyMap<string, ProblemRecord>;
+  readonly records: ReadonlyMap<string, ProblemRecord>;
   /** The recent failures and untold warnings, keyed by `flapName` and `untoldName`. */
   readonly flap: ReadonlyMap<string, Flap>;
 }
 
-export function notifiedOf(records: SavedRecords): Notified {
-  return {
-    incident: new Map(entriesOf(records, 'incident')),
-    progress: new Map(entriesOf(records, 'progress')),
-    flap: new Map(entriesOf(records, 'flap')),
-  };
+export function notifiedOf({ incidents, problems, flaps }: NotifyTables): Notified {
+  return { incident: new Map(incidents), records: new Map(problems), flap: new Map(flaps) };
 }
 
 /**
@@ -71,7 +72,7 @@ export interface RecordUpdates {
     string,
     { readonly before: Incident | null; readonly indexed: IndexedIncident | null }
   >;
-  readonly progress: Map<string, ProblemRecord | null>;
+  readonly records: Map<string, ProblemRecord | null>;
   readonly flap: Map<string, Flap | null>;
   /** What subscribers must be told, in order, each with the key of the record with which it must be saved. */
   readonly subscriberUpdates: Array<readonly [SubscriberUpdate, record: string]>;

@@ -7,8 +7,8 @@
 import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
 import { alertRoutesTo } from '../../../../proto/schema/notify/default-routes.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import type { Incident } from '../../../state/fsm/notify/incidents.ts';
 import { canGrow, type SubscriberUpdate } from '../../../state/fsm/notify/subscriber-updates.ts';
-import type { Incident } from '../../../state/fsm/notify/table.ts';
 import type { NotificationKind } from '../../notification.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { downMsOf } from '../../word/message-text.ts';
@@ -28,7 +28,7 @@ export function alertUpdate(
   isEnd: boolean,
   heldKeys: Iterable<string>,
 ): SubscriberUpdate {
-  const { problem: problemId, severity, alert } = incident.members[0]!;
+  const { problem: problemId, severity, alert } = incident.alerts[0]!;
   const name = `alert ${incident.id}`;
   const problem = pass.problem(problemId);
   if (problem === undefined) return endWithoutProblem(name);
@@ -44,7 +44,7 @@ export function alertUpdate(
 
 /** Returns the title that a receiver with the default routes gets for the same step. */
 function titleOfStep(pass: Pass, incident: Incident, isEnd: boolean): string {
-  let told = incident.members[0]!;
+  let told = incident.alerts[0]!;
   let kind: NotificationKind = told.flapping === 'yes' ? 'flapping' : 'firing';
   if (isEnd && told.severity === 'critical' && told.alert.status === 'warning') {
     // For such a receiver, the problem continues as a warning.
@@ -61,8 +61,8 @@ export function additionTo(
   incident: Incident,
   heldKeys: Iterable<string>,
 ): SubscriberUpdate | null {
-  const problem = pass.problem(incident.members[0]!.problem);
-  if (problem?.ended !== null || incident.members[0]!.severity !== 'critical') return null;
+  const problem = pass.problem(incident.alerts[0]!.problem);
+  if (problem?.ended !== null || incident.alerts[0]!.severity !== 'critical') return null;
   const listed = listedIn(pass, `alert ${incident.id}`, problem);
   if (listed === undefined || !canGrow(listed)) return null;
   if (pass.suppression(problem) !== null) return null;

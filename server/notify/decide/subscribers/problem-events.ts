@@ -8,7 +8,7 @@
 
 import { stoppingMs } from '../../../../proto/schema/constants.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { ProblemRecord } from '../../records/problem-records.ts';
+import type { ProblemRecord } from '../../../state/fsm/notify/problem-records.ts';
 import { isBeforeLoss } from '../lost-history.ts';
 import { verdictLeftMs } from '../reasons/delays.ts';
 import type { Pass } from '../reconcile/pass.ts';
@@ -57,7 +57,7 @@ export function addProblemUpdates(
     problem.severityOffset > (announced?.offset ?? 0) &&
     isUnseenAs(pass, problem, 'critical');
   if (ended === null && isKnown && !wasCritical) return record;
-  const [name, recordKey] = [`problem ${id}`, `progress/${id}`];
+  const [name, recordKey] = [`problem ${id}`, `problems/${id}`];
   const { sinceWallMs, reopenedWallMs = sinceWallMs, healthyMs = 0 } = problem;
   const earlierMs = open?.earlierMs ?? reopenedWallMs - sinceWallMs - healthyMs;
   if (wasCritical)

@@ -3,6 +3,7 @@
 import { messageOf } from '../../../../proto/errors.ts';
 import type { ReceiverConfig, ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
 import type { DeliveryResult, Receiver } from '../../notification.ts';
+import { placesOf, withoutPlaces } from '../places.ts';
 import { alertmanager } from './alertmanager.ts';
 import { apprise } from './apprise.ts';
 import { email } from './email.ts';
@@ -42,10 +43,13 @@ export function makeReceiver(config: ReceiverConfig, host: ReceiverHost): Receiv
   return {
     ...receiver,
     name: config.name,
+    places: placesOf(config),
     peer: () => peerOf(config),
     async send(notification, signal) {
       try {
-        return redacted(await receiver.send(notification, signal), context);
+        const { informedPlaces } = notification;
+        const rest = informedPlaces ? make(withoutPlaces(config, informedPlaces), context) : receiver;
+        return redacted(await rest.send(notification, signal), context);
       } catch (error) {
         return redacted({ kind: 'retry', reason: messageOf(error) }, context);
       }

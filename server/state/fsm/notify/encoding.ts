@@ -1,37 +1,52 @@
 /**
- * The form of the command `notify.save` in the Raft log. The updates for subscribers and the alerts of
+ * The form of the command `notify.store` in the Raft log. The updates for subscribers and the alerts of
  * incidents are lists of values without their keys, because they are three quarters of the command, and keys
  * take longer to decode than values. Other lists need a new command.
  */
 import type { ProblemEvidence } from '../../../../proto/schema/event.ts';
+import type { ToldAlert, WrittenIncident } from './incidents.ts';
+import type { NotifyBatch, NotifyTables } from './rows.ts';
 import type { SubscriberUpdate } from './subscriber-updates.ts';
-import type { Incident, RecordBatch, ToldAlert } from './table.ts';
 
 export type PackedBatch = ReturnType<typeof packBatch>;
 export type PackedAlert = ReturnType<typeof packAlert>;
 
-export function packBatch({ put, announcements }: RecordBatch) {
-  return { put: mapAlerts(put, packAlert), announcements: announcements.map(packUpdate) };
+type Rows = ReadonlyArray<readonly [table: keyof NotifyTables, key: string, row: object | null]>;
+
+export function packBatch({ rows, receipts, updates }: NotifyBatch) {
+  return { rows: mapAlerts(rows, packAlert), receipts, updates: updates.map(packUpdate) };
 }
 
-export function unpackBatch({ put, announcements }: PackedBatch): Omit<RecordBatch, 'remove'> {
-  return { put: mapAlerts(put, unpackAlert), announcements: announcements.map(unpackUpdate) };
+export function unpackBatch({ rows, receipts, updates }: PackedBatch): NotifyBatch {
+  return {
+    rows: mapAlerts(rows, unpackAlert) as NotifyBatch['rows'],
+    receipts,
+    updates: updates.map(unpackUpdate),
+  };
 }
 
-function mapAlerts<From>(records: RecordBatch['put'], convert: (told: From) => unknown): RecordBatch['put'] {
-  return records.map((record) => {
-    const [key, incident] = record as [string, Omit<Incident, 'members'> & { members: Array<From | number> }];
-    if (!key.startsWith('incident/')) return record;
-    const members = incident.members.map((each) => (typeof each === 'number' ? each : convert(each)));
-    return [key, { ...incident, members }];
+function mapAlerts<From>(rows: Rows, convert: (told: From) => unknown): Rows {
+  return rows.map((change) => {
+    const [table, key, row] = change;
+    if (table !== 'incidents' || row === null) return change;
+    const alerts = (row as WrittenIncident).alerts.map((each) =>
+      typeof each === 'number' ? each : convert(each as From),
+    );
+    return [table, key, { ...row, alerts }];
   });
 }
 
 function packAlert(told: ToldAlert) {
   const { alert, warning } = told;
+  const times = [
+    told.notifiesEnd,
+    told.changedClusterMs,
+    told.notifiedClusterMs,
+    told.notifiedOffset,
+  ] as const;
   const packed = [
     [told.key, told.problem, told.severity, told.current, told.isAcknowledged, told.flapping],
-    [told.notifiesEnd, told.changedClusterMs, told.notifiedClusterMs, told.notifiedOffset],
+    (told.number === undefined ? times : [...times, told.number]) as readonly [...typeof times, number?],
     [alert.node, alert.service, alert.check, alert.name, alert.status, alert.output],
     [alert.sinceWallMs, alert.resolvedWallMs, alert.labels, alert.offset],
     [alert.serviceName, alert.healthyMs, alert.isDurationUncertain, alert.host, told.earlierHealthyMs],
@@ -44,7 +59,7 @@ function packAlert(told: ToldAlert) {
 
 function unpackAlert([
   [key, problem, severity, current, isAcknowledged, flapping],
-  [notifiesEnd, changedClusterMs, notifiedClusterMs, notifiedOffset],
+  [notifiesEnd, changedClusterMs, notifiedClusterMs, notifiedOffset, number],
   [node, service, check, name, status, output],
   [sinceWallMs, resolvedWallMs, labels, offset],
   [serviceName, healthyMs, isDurationUncertain, host, earlierHealthyMs],
@@ -81,6 +96,7 @@ function unpackAlert([
     isAcknowledged,
     flapping,
     notifiesEnd,
+    ...(number !== undefined && { number }),
     ...(warning && { warning }),
     ...(commentOffset != null && { commentOffset }),
   };

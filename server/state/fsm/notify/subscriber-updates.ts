@@ -4,12 +4,15 @@
  * problem is now, so repeating it writes no second event.
  */
 
+import * as z from 'zod';
 import { affectedKey } from '../../../../proto/schema/affected.ts';
+import type { ShapeOf } from '../../../../proto/schema/bounded.ts';
 import { earlierStatesMax } from '../../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
 import type { SkippedIndexesState } from '../events/skipped-indexes.ts';
 import { type MemberState, siteOrMetaOf } from '../site-members.ts';
+import { text, texts } from './fields.ts';
 
 export interface SubscriberUpdate extends Pick<EventDraft, 'Output' | 'ObservedAt' | 'Title'> {
   /** `problem ID` or `alert ID`. The first word is also that of the kinds of the events. */
@@ -22,6 +25,45 @@ export interface SubscriberUpdate extends Pick<EventDraft, 'Output' | 'ObservedA
   readonly To: 'warning' | 'critical' | 'passing';
   readonly Suppressed: string;
 }
+
+export const subscriberUpdate = z.object({
+  name: text,
+  subject: z
+    .object({
+      Node: text,
+      Service: text,
+      ServiceName: text,
+      Check: text,
+      Evidence: z.object({
+        ID: text,
+        Kind: z.enum(['check', 'node', 'service', 'server']),
+        Since: text,
+        Tags: z.array(text).max(1_000_000),
+        Labels: texts,
+        Services: z.array(text).max(1_000_000).exactOptional(),
+        Affects: z
+          .array(
+            z.object({
+              Node: text,
+              Service: text,
+              ServiceName: text,
+              Check: text,
+              Site: text,
+              Tags: z.array(text).max(1_000_000),
+              Labels: texts,
+            }),
+          )
+          .max(1_000_000)
+          .exactOptional(),
+      }),
+    })
+    .nullable(),
+  To: z.enum(['critical', 'warning', 'passing']),
+  Output: text,
+  Suppressed: text,
+  ObservedAt: text,
+  Title: text.optional(),
+} satisfies ShapeOf<SubscriberUpdate>);
 
 export interface SubscriberUpdatesState {
   /**

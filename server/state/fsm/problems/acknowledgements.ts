@@ -15,7 +15,8 @@ import { joinNames } from '../../../../proto/wording/join-names.ts';
 import type { Change } from '../change.ts';
 import { ruleOf } from '../former-rules.ts';
 import { moveTimes } from '../move-times.ts';
-import { type Incident, type NotifyState, recordsOf, type ToldAlert } from '../notify/table.ts';
+import type { ToldAlert } from '../notify/incidents.ts';
+import type { NotifyState } from '../notify/table.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 import { type ProblemRow, type ProblemsState, rowWithKey } from './state.ts';
@@ -159,10 +160,10 @@ export function releasedOffset({ acknowledgements }: AcknowledgementsState, prob
  * incidents with the same id. Without `only`, the result has the alerts of them all.
  */
 export function incidentAlerts({ notify }: NotifyState, incident: string, only?: string): ToldAlert[] | null {
-  const open = recordsOf<Incident>(notify, 'incident').filter(
+  const open = [...notify.incidents.values()].filter(
     ({ id, receiver, hasEnded }) => id === incident && !hasEnded && receiver === (only ?? receiver),
   );
-  return open.length === 0 ? null : open.flatMap(({ members }) => members);
+  return open.length === 0 ? null : open.flatMap(({ alerts }) => alerts);
 }
 
 /**

@@ -7,6 +7,7 @@ import { mapSliced, sortSliced } from '../../../../proto/runtime/slices/lists.ts
 import { runAtOnce, type Work } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import { openWarnings } from '../cluster/server-warnings.ts';
+import { flappingAt } from '../notify/flaps.ts';
 import type { State } from '../state.ts';
 import { byBeginning } from './problem-index.ts';
 import { serverProblem } from './servers.ts';
@@ -37,29 +38,65 @@ export function listOpenProblems(state: Readonly<State>, now: Now): Problem[] {
 
 /**
  * Like `listOpenProblems`, with pauses. The result has the problems as they were when this function was
- * called.
+ * called. With `keepsFlapping`, it has those of `flappingRows` too.
  */
-export function listOpenProblemsInSteps(state: Readonly<State>, now: Now): Work<Problem[]> {
+export function listOpenProblemsInSteps(
+  state: Readonly<State>,
+  now: Now,
+  keepsFlapping = false,
+): Work<Problem[]> {
+  const flapping = keepsFlapping ? flappingRows(state, now) : new Set<ProblemRow>();
   const { open, removed } = state.problemIndex;
   const causes = rowsOf(state, '').flatMap((row) => (row.ended === null ? row.causes : []));
   const explaining =
     causes.length === 0 ? [] : [...removed, ...causes.flatMap((key) => rowWithKey(state, key) ?? [])];
-  const rows = [...new Set([...open, ...explaining])];
+  const rows = [...new Set([...open, ...explaining, ...flapping])];
   const ofServers = problemsOf(state, [], now);
   function* steps(): Work<Problem[]> {
     const sorted = yield* sortSliced(rows, byBeginning);
-    return (yield* mapSliced(sorted, (row) => listedProblem(state, row, now))).concat(ofServers);
+    return (yield* mapSliced(sorted, (row) => entryOf(state, row, now, flapping))).concat(ofServers);
   }
   return steps();
 }
 
-/** Lists the open problems for which `isWanted` is true, and all warnings about the servers. */
+/**
+ * Lists the open problems for which `isWanted` is true, and all warnings about the servers. With `keepsFlapping`,
+ * those of `flappingRows` count as open.
+ */
 export function findOpenProblems(
   state: Readonly<State>,
   now: Now,
   isWanted: (row: ProblemRow) => boolean,
+  keepsFlapping = false,
 ): Problem[] {
-  return problemsOf(state, [...state.problemIndex.open].filter(isWanted).sort(byBeginning), now);
+  const flapping = keepsFlapping ? flappingRows(state, now) : new Set<ProblemRow>();
+  const rows = new Set([...state.problemIndex.open, ...flapping].filter(isWanted));
+  return [
+    ...[...rows].sort(byBeginning).map((row) => entryOf(state, row, now, flapping)),
+    ...problemsOf(state, [], now),
+  ];
+}
+
+/** Returns the problems that flap. For people they stay open until they are steady, also while the check passes. */
+function flappingRows(state: Readonly<State>, { clusterMs }: Now): Set<ProblemRow> {
+  const rows = flappingAt(state.notify.flaps, clusterMs).flatMap(({ key, severity }) => {
+    const row = rowWithKey(state, key);
+    // A warning that flaps must not hide that its check is critical now.
+    return !row || (severity === 'warning' && row.ended === null && row.status !== 'warning') ? [] : row;
+  });
+  return new Set(rows);
+}
+
+function entryOf(
+  state: Readonly<State>,
+  row: ProblemRow,
+  now: Now,
+  flapping: ReadonlySet<ProblemRow>,
+): Problem {
+  const problem = listedProblem(state, row, now);
+  if (!flapping.has(row)) return problem;
+  const isPassing = row.ended?.status === 'passing' || row.ended?.status === 'alive';
+  return { ...problem, ended: null, isFlapping: true, ...(isPassing && { isPassing }) };
 }
 
 function problemsOf(state: Readonly<State>, rows: readonly ProblemRow[], now: Now): Problem[] {

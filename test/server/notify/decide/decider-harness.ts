@@ -11,12 +11,13 @@ import type { ProblemNotifications } from '../../../../proto/schema/rpc/problems
 import { Decider } from '../../../../server/notify/decide/decider.ts';
 import type { ReconcileInput } from '../../../../server/notify/decide/reconcile/types.ts';
 import { notificationsOf } from '../../../../server/notify/decide/withheld.ts';
+import { placesOf } from '../../../../server/notify/deliver/places.ts';
 import type { DeliveryResult, Notification, ReceiverTraits } from '../../../../server/notify/notification.ts';
-import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
 import { notificationOf } from '../../../../server/notify/word/render.ts';
 import { commandBytesMax } from '../../../../server/raft/consensus/proposal-queue.ts';
 import type { CommandBody } from '../../../../server/state/fsm/command.ts';
 import { destinationOf } from '../../../../server/state/fsm/notify/destination.ts';
+import type { QueuedNotification } from '../../../../server/state/fsm/notify/notifications.ts';
 import { dueCommand } from '../../../../server/state/fsm/problems/deadlines.ts';
 import { listProblems } from '../../../../server/state/fsm/problems/list.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
@@ -25,7 +26,7 @@ import { type CheckFields, setCheck } from '../commands.ts';
 const delivered: DeliveryResult = { kind: 'delivered', detail: 'ok' };
 
 export class CoreHarness {
-  readonly fsm = new FsmHarness();
+  readonly fsm: FsmHarness;
   /** All attempts, in order. */
   readonly sent: QueuedNotification[] = [];
   answer: (queued: QueuedNotification) => DeliveryResult = () => delivered;
@@ -38,7 +39,8 @@ export class CoreHarness {
   core!: Decider;
   #settings: NotifySettings;
 
-  constructor(settings: NotifySettings) {
+  constructor(settings: NotifySettings, level?: number) {
+    this.fsm = new FsmHarness(level);
     this.#settings = settings;
     this.restart();
   }
@@ -50,6 +52,7 @@ export class CoreHarness {
     const receivers = config.receivers.map((receiver) => ({
       name: receiver.name,
       destination: destinationOf(receiver),
+      places: placesOf(receiver),
       refreshMs: null,
       refreshResolvedMs: 0,
       ungrouped: false,
@@ -118,7 +121,7 @@ export class CoreHarness {
       for (const batch of changes ?? []) {
         // Throws for a command that Raft would reject.
         encode(batch, { bytesMax: commandBytesMax });
-        this.write({ kind: 'notify.save', ...batch });
+        this.write({ kind: 'notify.store', ...batch });
       }
       core.deliveries.saved();
       const attempts = core.deliveries.toSend(this.#now);

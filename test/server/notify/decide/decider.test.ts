@@ -180,17 +180,16 @@ test('the end of a problem is not sent when its start was rejected, and the next
   harness.answer = () => ({ kind: 'delivered', detail: '' });
   harness.settle();
   expect(harness.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
-  expect(
-    [...harness.fsm.fsm.state.notify.keys()].filter((key) => /^(failed|notice|incident)/.test(key)),
-  ).toEqual([]);
+  const { failed, queued, incidents } = harness.fsm.fsm.state.notify;
+  expect([...failed, ...queued, ...incidents]).toEqual([]);
 });
 
 test('a problem from before the first start is notified once, also by later leaders', () => {
   const harness = routed({ delay: '10s' });
-  harness.fsm.fsm.state.notify.clear();
+  for (const rows of Object.values(harness.fsm.fsm.state.notify)) rows.clear();
   harness.set('web', 'critical');
   harness.take();
-  harness.fsm.fsm.state.notify.clear();
+  for (const rows of Object.values(harness.fsm.fsm.state.notify)) rows.clear();
   harness.restart();
   harness.pass(minuteMs);
   expect(harness.take()).toEqual(['ops firing 1: web (1)']);
@@ -243,7 +242,7 @@ test.each([
     harness.set('web', status);
     harness.pass(25 * minuteMs);
     expect(harness.take()).toEqual(expected);
-    expect([...harness.fsm.fsm.state.notify.keys()].filter((key) => key.startsWith('flap/'))).toEqual([]);
+    expect([...harness.fsm.fsm.state.notify.flaps.keys()]).toEqual([]);
   },
 );
 

@@ -4,9 +4,9 @@ import { expect, test, vi } from 'vitest';
 import type { OwnCheck } from '../../../../proto/schema/catalog.ts';
 import { Outbox } from '../../../../server/notify/deliver/outbox.ts';
 import { alertsOf } from '../../../../server/notify/deliver/receivers/alertmanager-alert.ts';
-import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
 import { combinedLane } from '../../../../server/notify/records/records.ts';
 import { rootOf } from '../../../../server/state/fsm/causes/graph.ts';
+import type { QueuedNotification } from '../../../../server/state/fsm/notify/notifications.ts';
 import { checkOf, identityOf, serviceOf } from '../../fsm-harness.ts';
 import { Scenario } from '../scenario.ts';
 

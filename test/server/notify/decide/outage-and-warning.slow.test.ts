@@ -1,6 +1,6 @@
 /** The rule of `outage-and-warning.test.ts`, on random histories. */
 import { expect, test } from 'vitest';
-import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
+import type { QueuedNotification } from '../../../../server/state/fsm/notify/notifications.ts';
 import { SeededRandom } from '../../../sim/machine/random.ts';
 import { acknowledge } from '../commands.ts';
 import { Scenario } from '../scenario.ts';

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { Deliveries } from '../../../../server/notify/deliver/deliveries.ts';
-import type { RecentNotification } from '../../../../server/notify/records/records.ts';
-import { type QueuedNotification, RecordChanges } from '../../../../server/notify/records/records.ts';
-import { recordsOf } from '../../../../server/state/fsm/notify/table.ts';
+import { tablesFor } from '../../../../server/notify/records/receivers.ts';
+import { RecordChanges } from '../../../../server/notify/records/records.ts';
+import type { QueuedNotification } from '../../../../server/state/fsm/notify/notifications.ts';
 import { emptyState } from '../../../../server/state/fsm/state.ts';
 import { webhook } from '../receivers.ts';
-import { Scenario, settingsOf } from '../scenario.ts';
+import { Scenario } from '../scenario.ts';
 
 const delivered = () => ({ kind: 'delivered', detail: '' }) as const;
 
@@ -38,16 +38,6 @@ test('a renamed receiver gets the notifications that were waiting, once', () => 
   expect(run.take()).toEqual(['new firing 1: web (1)', 'new resolved 2: web (1)']);
 });
 
-test('notifications for a removed receiver are listed as failed, and are sent when it is configured again', () => {
-  const run = withTwoWaiting();
-  run.restart({ receivers: [{ ...webhook('other'), url: 'https://example.com/other' }] });
-  run.seconds(5);
-  expect(recordsOf(run.fsm.fsm.state.notify, 'failed')).toHaveLength(2);
-  run.restart(settingsOf());
-  run.seconds(5);
-  expect(run.take()).toEqual(['ops firing 1: web (1)', 'ops resolved 2: web (1)']);
-});
-
 test.each(['disk', 'c99'])(
   'under the rate limit of ntfy, the critical check %s is the next message and the rest is combined',
   (id) => {
@@ -74,7 +64,7 @@ test.each(['disk', 'c99'])(
       { kind: 'summary', total: id === 'disk' ? 100 : 99 },
     ]);
     expect(run.render(accepted[1]!).title).toMatch(/\(summary, all ended\)$/);
-    expect(recordsOf(run.fsm.fsm.state.notify, 'notice')).toEqual([]);
+    expect([...run.fsm.fsm.state.notify.queued]).toEqual([]);
   },
 );
 
@@ -90,19 +80,23 @@ test('after each Raft command, a saved incident has either its notification or t
     logId: 'log',
     random: () => 0,
   };
-  const records = new Map<string, unknown>();
   const changes = new RecordChanges();
-  const deliveries = new Deliveries(options, records, changes, now);
+  const deliveries = new Deliveries(
+    options,
+    tablesFor(emptyState('log'), { ...options, defaults: [] }, changes, now),
+    changes,
+    now,
+  );
   for (const id of ['a', 'b', 'c']) {
     // Two of these incidents do not fit into one command.
-    changes.put(`incident/chat/${id}`, 'x'.repeat(300_000));
+    changes.put('incidents', `chat/${id}`, { scope: 'x'.repeat(300_000) } as never);
     deliveries.add({ ...first, receiver: 'chat', incident: id, lane: id }, now);
   }
   deliveries.combine(now);
-  const waiting = Array.from(changes.take(), ({ put, remove }) => {
-    for (const key of remove) records.delete(key);
-    for (const [key, value] of put) records.set(key, value);
-    return recordsOf<QueuedNotification>(records, 'notice').map(({ lane }) => lane);
+  const lanes = new Map<string, string | undefined>();
+  const waiting = Array.from(changes.take(), ({ rows }) => {
+    for (const [table, key, row] of rows) if (table === 'queued') lanes.set(key, row?.lane);
+    return [...lanes.values()].filter((lane) => lane !== undefined);
   });
   expect(waiting).toEqual([['a'], ['a', 'b'], ['(summary)']]);
 });
@@ -153,6 +147,6 @@ test('a recovery that is not sent because its failure was rejected is listed wit
   run.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
   run.disk('critical', 20);
   run.disk('passing', 20);
-  const recent = recordsOf<RecentNotification>(run.fsm.fsm.state.notify, 'recent');
+  const recent = [...run.fsm.fsm.state.notify.recent.values()];
   expect(recent.find(({ kind }) => kind === 'resolved')?.title).toBe('disk on web has recovered after 20 s');
 });

@@ -154,7 +154,10 @@ test.each([0, 7 * 24])(
     ]);
     setUrl('https://chat.example.com/third');
     run.turn('blog', 'passing', 60);
-    expect(run.firstLines()).toEqual([expect.stringMatching(/^ops: blog has recovered/)]);
+    expect(run.firstLines()).toEqual([
+      'ops: blog is down: connection refused',
+      expect.stringMatching(/^ops: blog has recovered/),
+    ]);
   },
 );
 

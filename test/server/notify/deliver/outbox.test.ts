@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { Outbox } from '../../../../server/notify/deliver/outbox.ts';
 import type { DeliveryResult } from '../../../../server/notify/notification.ts';
-import { type QueuedNotification, summaryLane } from '../../../../server/notify/records/records.ts';
+import { summaryLane } from '../../../../server/notify/records/records.ts';
+import type { QueuedNotification } from '../../../../server/state/fsm/notify/notifications.ts';
 
 const now = { clusterMs: 0, wallMs: 0 };
 const queued = (sequence: number, lane: string, check: string) =>

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { WrittenAlerts } from '../../../../server/notify/records/written-alerts.ts';
-import type { Incident, RecordBatch, ToldAlert } from '../../../../server/state/fsm/notify/table.ts';
+import type { Incident, ToldAlert } from '../../../../server/state/fsm/notify/incidents.ts';
+import type { NotifyBatch } from '../../../../server/state/fsm/notify/rows.ts';
 import { FsmHarness } from '../../fsm-harness.ts';
 
 const toldAlertOf = (node: string): ToldAlert => ({
@@ -28,22 +29,29 @@ const toldAlertOf = (node: string): ToldAlert => ({
   notifiesEnd: true,
 });
 
-test('a command has only the changed members of an incident, and the servers store all of them', () => {
+test('a command has only the changed alerts of an incident, and the servers store all of them', () => {
   const harness = new FsmHarness();
   const { notify } = harness.fsm.state;
   const written = new WrittenAlerts();
-  const key = 'incident/chat/7';
-  const head = { id: '7', receiver: 'chat', lane: '*', kind: 'combined', scope: '', hasEnded: false };
-  const command = { kind: 'notify.save' } as const;
-  /** Returns the members in the command. */
-  const save = (...members: ToldAlert[]) => {
-    const incident = { ...head, number: 1, notifiedClusterMs: 1, members };
-    const records: RecordBatch['put'] = [[key, incident]];
-    const put = written.withPositions(records, notify);
-    harness.commit({ ...command, put, remove: [], announcements: [] });
+  const key = 'chat/7';
+  const head = {
+    id: '7',
+    receiver: 'chat',
+    lane: '*',
+    kind: 'combined',
+    scope: '',
+    hasEnded: false,
+  } as const;
+  const command = { kind: 'notify.store', receipts: [], updates: [] } as const;
+  /** Returns the alerts in the command. */
+  const save = (...alerts: ToldAlert[]) => {
+    const incident = { ...head, number: 1, notifiedClusterMs: 1, alerts };
+    const records: NotifyBatch['rows'] = [['incidents', key, incident]];
+    const rows = written.withPositions(records, notify);
+    harness.commit({ ...command, rows });
     written.note(records, notify);
-    expect(notify.get(key)).toEqual(incident);
-    return (put[0]![1] as Incident).members;
+    expect(notify.incidents.get(key)).toEqual(incident);
+    return (rows[0]![2] as Incident).alerts;
   };
   const [a, b, c] = [toldAlertOf('a'), toldAlertOf('b'), toldAlertOf('c')];
   const recovered = { ...b, current: null };
@@ -53,6 +61,6 @@ test('a command has only the changed members of an incident, and the servers sto
   expect(save(c, recovered)).toEqual([2, 1]);
   expect(save(recovered, a, c)).toEqual([1, a, 0]);
 
-  harness.commit({ ...command, put: [], remove: [key], announcements: [] });
+  harness.commit({ ...command, rows: [['incidents', key, null]] });
   expect(save(a, c)).toEqual([a, c]);
 });

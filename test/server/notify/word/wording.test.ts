@@ -5,9 +5,9 @@ import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { causeLine, causeOf } from '../../../../proto/wording/check-output.ts';
 import { shortOutput } from '../../../../server/notify/alert-list.ts';
 import type { Alert } from '../../../../server/notify/notification.ts';
-import type { QueuedNotification } from '../../../../server/notify/records/records.ts';
 import { notificationOf, pathOf } from '../../../../server/notify/word/render.ts';
 import type { Catalog } from '../../../../server/state/catalog/catalog.ts';
+import type { QueuedNotification } from '../../../../server/state/fsm/notify/notifications.ts';
 
 const sinceWallMs = Date.parse('2026-10-25T00:50:00Z');
 const page = `<!DOCTYPE html>\n<html><style>p{}</style><h1>502 Bad Gateway</h1><a title="a>b">Tea &amp; cake</a><script>x(`;

@@ -126,25 +126,38 @@ function filled(): FsmHarness {
   harness.commit({ kind: 'notify.settings', pageUrl: 'https://a.example', timezone: '' });
   const warning = { kind: 'disk', subject: 'id-s1', node: 's1', output: 'full', receivers: ['ops'] } as const;
   harness.commit({ kind: 'warning.begin', warning });
-  const incident = {
-    id: '1',
-    receiver: 'ops',
+  const head = { id: '1', receiver: 'ops', lane: 'a', kind: 'single', scope: '', hasEnded: false } as const;
+  const about = { sequence: 1, receiver: 'ops', incident: '1', number: 2, kind: 'repeat' } as const;
+  const notification = {
+    ...about,
     lane: 'a',
-    kind: 'single',
-    scope: '',
-    hasEnded: false,
-    number: 1,
-    notifiedClusterMs: 0,
-    members: [],
+    severity: 'critical',
+    alerts: [],
+    total: 0,
+    createdWallMs: 1,
+  } as const;
+  const result = { ...about, atWallMs: 1, title: '', result: 'failed', detail: '' } as const;
+  const record = {
+    severity: null,
+    suppressedBy: null,
+    isAcknowledged: false,
+    releasedClusterMs: null,
+    parent: '',
   };
-  const announcements = [
-    subscriberUpdateOf('problem 1', listProblems(harness.fsm.state, harness)[0]!, 'critical'),
-  ];
   harness.commit({
-    kind: 'notify.save',
-    put: [['incident/ops/1', incident]],
-    remove: [],
-    announcements,
+    kind: 'notify.store',
+    rows: [
+      ['incidents', 'ops/1', { ...head, number: 1, notifiedClusterMs: 0, alerts: [] }],
+      ['problems', '1', { ...record, due: [], announced: null, ended: null }],
+      ['flaps', 'a', { atClusterMs: 1, samples: 0, flapping: false }],
+      ['queued', '1', notification],
+      ['failed', '1', { notification, result }],
+      ['recent', '1', result],
+      ['receivers', 'ops', { delivered: 0, failed: 0, destination: 'a' }],
+      ['position', '', { offset: 1, sequence: 1 }],
+    ],
+    receipts: [['ops/1', { acceptedNumber: 1 }]],
+    updates: [subscriberUpdateOf('problem 1', listProblems(harness.fsm.state, harness)[0]!, 'critical')],
   });
   harness.define({
     targets: [
@@ -264,7 +277,8 @@ test('empty tables write no records, which an older server could not read', () =
 
 test('every field of every table is saved and loaded', () => {
   const { state } = filled().fsm;
-  expect(kindsOf(state)).toEqual(['head', ...recordKinds.keys()]);
+  // Only snapshots of earlier command levels have the kind `notify`.
+  expect(kindsOf(state)).toEqual(['head', ...recordKinds.keys().filter((kind) => kind !== 'notify')]);
   const stillEmpty = tables
     .flatMap((table) => Object.entries(table.empty()))
     .filter(([field, empty]) => isDeepStrictEqual(state[field as keyof State], empty));
@@ -286,9 +300,10 @@ test('a restore brings back the rows of every table that is restored, and raises
   // These are merged by time: see `test/server/state/fsm/availability/record.slow.test.ts`.
   // A cluster keeps its own steps of the clock: see `clock.test.ts`.
   // Its subscribers have not heard what another cluster has announced.
+  // It sends none of that cluster's notifications.
   // A target keeps only remote agents: see `test/sim/remote/restored-backup.slow.test.ts`.
   const isCopied = ([kind]: StateRecord) =>
-    !['announced', 'targetAgents'].includes(kind) &&
+    !['announced', 'queuedNotification', 'targetAgents'].includes(kind) &&
     !['availability', 'clock'].includes(recordKinds.get(kind)!.table.name);
   const rowsOf = (of: State) =>
     JSON.stringify(
@@ -313,6 +328,13 @@ test('a restore brings back the rows of every table that is restored, and raises
     'upgraded',
     'clock',
     'outage',
+    'problemRecord',
+    'flap',
+    'queuedNotification',
+    'failedNotification',
+    'recentNotification',
+    'receiverRecord',
+    'notifierPosition',
     'announced',
     'serverWarning',
     'lockDelay',

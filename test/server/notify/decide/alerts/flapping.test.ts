@@ -2,10 +2,9 @@ import { expect, test } from 'vitest';
 import { runAtOnce } from '../../../../../proto/runtime/slices/scheduler.ts';
 import { notifyConfigOf } from '../../../../../proto/schema/notify/config-of.ts';
 import type { Problem } from '../../../../../proto/schema/rpc/problems.ts';
-import { withFlapping } from '../../../../../server/api/rpc/methods/flapping.ts';
 import { notificationsOf } from '../../../../../server/notify/decide/withheld.ts';
 import { listedTitle } from '../../../../../server/notify/word/node-facts.ts';
-import { listOpenProblems } from '../../../../../server/state/fsm/problems/list.ts';
+import { findOpenProblems } from '../../../../../server/state/fsm/problems/list.ts';
 import { acknowledge, silenceNodes } from '../../commands.ts';
 import { Scenario, settingsOf } from '../../scenario.ts';
 
@@ -13,7 +12,7 @@ const flapping = 'disk on web is flapping';
 const critical = 'disk on web is critical';
 
 function listed({ fsm: node }: Scenario): Problem[] {
-  const all = withFlapping(node.fsm.state, node, listOpenProblems(node.fsm.state, node));
+  const all = findOpenProblems(node.fsm.state, node, () => true, true);
   return all.filter(({ ended }) => ended === null);
 }
 
@@ -40,7 +39,7 @@ function flap(run: Scenario, times: number, failingS = 20, passingS = 20): Scena
 }
 
 function flapRecords(run: Scenario): string[] {
-  return [...run.fsm.fsm.state.notify.keys()].filter((key) => key.startsWith('flap/'));
+  return [...run.fsm.fsm.state.notify.flaps.keys()];
 }
 
 test.each([
@@ -208,7 +207,7 @@ test.each([
 ] as const)('alerts that flap continue without the record of their check, which stays %s', (status, kind) => {
   const run = flap(new Scenario(), 3);
   run.sent.length = 0;
-  run.write({ kind: 'notify.save', put: [], remove: flapRecords(run), announcements: [] });
+  run.fsm.fsm.state.notify.flaps.clear();
   run.restart();
   run.seconds(1);
   expect(list(run)).toEqual([flapping]);

@@ -1,13 +1,12 @@
 import { expect, test } from 'vitest';
 import { stateOf } from '../../../../../server/notify/decide/alerts/states.ts';
-import { type Incident, recordsOf } from '../../../../../server/state/fsm/notify/table.ts';
 import { acknowledge } from '../../commands.ts';
 import { Scenario } from '../../scenario.ts';
 
 /** Returns the states of the alerts of `ops`, and the notifications since the last call. */
 function step(run: Scenario): string {
-  const states = recordsOf<Incident>(run.fsm.fsm.state.notify, 'incident/ops').flatMap(({ members }) =>
-    members.map(stateOf),
+  const states = [...run.fsm.fsm.state.notify.incidents.values()].flatMap(({ receiver, alerts }) =>
+    receiver === 'ops' ? alerts.map(stateOf) : [],
   );
   const sent = run.sent.splice(0).map(({ receiver, number, kind }) => `${receiver} ${number} ${kind}`);
   return `${states.join()} | ${sent.join()}`;

@@ -1,6 +1,5 @@
 /** A lasting warning is told once, with what is wrong now. */
 import { expect, test } from 'vitest';
-import { type Incident, incidentKey, recordsOf } from '../../../../../server/state/fsm/notify/table.ts';
 import { level8 } from '../../../../../server/state/upgrade/level-8.ts';
 import { SeededRandom } from '../../../../sim/machine/random.ts';
 import { acknowledge, silenceNodes } from '../../commands.ts';
@@ -51,7 +50,7 @@ test('a warning for 10 minutes of each hour is not told, and leaves no record', 
   runEachMinute(run, 240, (minute) => minute % 60 < 10);
   run.seconds(60 * minutes);
   expect(run.titles()).toEqual([]);
-  expect([...run.fsm.fsm.state.notify.keys()].filter((key) => key.startsWith('flap/'))).toEqual([]);
+  expect([...run.fsm.fsm.state.notify.flaps.keys()]).toEqual([]);
 });
 
 test('the time of a warning that was told or silenced does not count for the next one', () => {
@@ -184,10 +183,10 @@ test('after the step to level 8, a warning that was stored without findings tell
   run.seconds(16 * minutes);
   outputs();
   const { notify } = run.fsm.fsm.state;
-  for (const incident of recordsOf<Incident>(notify, 'incident/ops'))
-    notify.set(incidentKey(incident), {
+  for (const [name, incident] of notify.incidents)
+    notify.incidents.set(name, {
       ...incident,
-      members: incident.members.map(({ warning, ...old }) => old),
+      alerts: incident.alerts.map(({ warning, ...old }) => old),
     });
   level8.migrate!(run.fsm.fsm.state);
   run.restart();

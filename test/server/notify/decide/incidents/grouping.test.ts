@@ -44,8 +44,8 @@ test.each(['nodes', 'checks'])(
     const [room, others] = [namesOf('room', 200), namesOf('other', 200)];
     const { run, fail } = fleetOf([...room, ...others], kind);
     const isKnown = (node: string) =>
-      [...run.fsm.fsm.state.notify].some(
-        ([key, value]) => key.startsWith('incident/') && JSON.stringify(value).includes(`"${node}"`),
+      [...run.fsm.fsm.state.notify.incidents.values()].some((value) =>
+        JSON.stringify(value).includes(`"${node}"`),
       );
     // Ten steps per second.
     for (let step = 0; step < 1_200; step++) {

@@ -82,7 +82,10 @@ test('the leader creates one key for links, and accepts only links that it has s
   };
   const signature = new URL(ackUrl('http://a', keys[0]!, '1a2b3c4d-7')).searchParams.get('signature');
   await expect(send({ signature })).rejects.toThrow('No open problem 1a2b3c4d-7');
-  leader.consensus.fsm.state.notify.set('incident/ops/1a2b3c4d-7', { id: '1a2b3c4d-7', members: [] });
+  leader.consensus.fsm.state.notify.incidents.set('ops/1a2b3c4d-7', {
+    id: '1a2b3c4d-7',
+    alerts: [],
+  } as never);
   await send({ signature });
   // The link takes ten people, and more only when the incident has a new failure.
   const { state } = leader.consensus.fsm;
@@ -91,8 +94,8 @@ test('the leader creates one key for links, and accepts only links that it has s
   expect(state.index).toBe(index);
   for (let n = 2; n <= 10; n++) expect(await send({ signature, by: `p${n}` })).toEqual({ by: `p${n}` });
   expect(await send({ signature, by: 'bob' })).toEqual({ by: 'p10' });
-  const members = [{ key: 'web-1/disk', notifiedOffset: state.events.last }];
-  state.notify.set('incident/ops/1a2b3c4d-7', { id: '1a2b3c4d-7', members });
+  const alerts = [{ key: 'web-1/disk', notifiedOffset: state.events.last }];
+  state.notify.incidents.set('ops/1a2b3c4d-7', { id: '1a2b3c4d-7', alerts } as never);
   expect(await send({ signature, by: 'bob' })).toEqual({ by: 'bob' });
   expect(await send({ by: 'eve' })).toEqual({ by: 'eve' });
   await expect(send({ signature, incident: '1a2b3c4d-8' })).rejects.toMatchObject({ status: 403 });

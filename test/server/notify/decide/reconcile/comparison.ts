@@ -53,7 +53,7 @@ export function compareOnHistory(seed: number): Set<string> {
   const receivers = [...queued].map(([name, lanes]) => randomReceiver(random, name, lanes));
   const feed = new ChangeFeed(state);
   const incremental = new Reconciler({ config, receivers });
-  runAtOnce(incremental.load(state, notifiedOf(new Map())));
+  runAtOnce(incremental.load(state, notifiedOf(state.notify)));
   const agents = new Map<string, AgentCommands>();
   const waiting = [...steps];
   const kinds = new Set<string>();

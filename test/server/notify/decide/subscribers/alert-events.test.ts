@@ -111,7 +111,7 @@ test.each([1, 2, 3])(
     const batches = [];
     while (batches.length === 0) batches.push(...(scenario.core.run(scenario.fsm) ?? []));
     expect(batches.length).toBeGreaterThan(saved);
-    for (const batch of batches.slice(0, saved)) scenario.write({ kind: 'notify.save', ...batch });
+    for (const batch of batches.slice(0, saved)) scenario.write({ kind: 'notify.store', ...batch });
     scenario.restart();
     scenario.seconds(60);
     for (const kind of ['alert.opened', 'alert.resolved', 'problem.opened', 'problem.resolved'])

@@ -32,12 +32,12 @@ export class JudgedCluster extends ProblemsHarness {
     };
     const core = new Decider(options, this);
     while (core.passClusterMs() <= this.clusterMs)
-      for (const batch of core.run(this) ?? []) super.apply({ kind: 'notify.save', ...batch });
+      for (const batch of core.run(this) ?? []) super.apply({ kind: 'notify.store', ...batch });
     super.apply({
-      kind: 'notify.save',
-      put: [],
-      remove: [],
-      announcements: warningUpdates(state, null, this.wallMs),
+      kind: 'notify.store',
+      rows: [],
+      receipts: [],
+      updates: warningUpdates(state, null, this.wallMs),
     });
   }
 }

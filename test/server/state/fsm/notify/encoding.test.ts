@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Command, encodeCommand, readCommand } from '../../../../../server/state/fsm/command.ts';
+import type { ToldAlert } from '../../../../../server/state/fsm/notify/incidents.ts';
 import type { SubscriberUpdate } from '../../../../../server/state/fsm/notify/subscriber-updates.ts';
-import type { ToldAlert } from '../../../../../server/state/fsm/notify/table.ts';
 
 const alert = {
   node: 'web-1',
@@ -40,6 +40,7 @@ const fullAlert: Required<ToldAlert['alert']> = {
 const fullTold: Required<ToldAlert> = {
   ...told,
   alert: fullAlert,
+  number: 2,
   earlierHealthyMs: -6,
   commentOffset: 8,
   warning: { endsAfterMs: 7, findings: ['0a1b2c3d'], addedClusterMs: null },
@@ -68,22 +69,27 @@ const announcement: Required<SubscriberUpdate> = {
   Title: 'shop is down',
 };
 
-test('notify.save is read from the Raft log as it was written, with and without its optional fields', () => {
+test('notify.store is read from the Raft log as it was written, with and without its optional fields', () => {
   const command: Command = {
     wallMs: 1,
     clusterMs: 2,
     idempotencyKey: null,
     body: {
-      kind: 'notify.save',
-      put: [
-        ['position', { offset: 3, sequence: 1 }],
+      kind: 'notify.store',
+      rows: [
+        ['position', '', { offset: 3, sequence: 1 }],
         [
-          'incident/chat/7',
-          { id: '7', members: [told, 0, fullTold, { ...told, alert: fullAlert }, { ...fullTold, alert }] },
+          'incidents',
+          'chat/7',
+          {
+            id: '7',
+            alerts: [told, 0, fullTold, { ...told, alert: fullAlert }, { ...fullTold, alert }],
+          } as never,
         ],
+        ['queued', '1', null],
       ],
-      remove: ['notice/1'],
-      announcements: [
+      receipts: [['chat/7', { acceptedNumber: 1, places: ['a'] }]],
+      updates: [
         announcement,
         { ...announcement, subject: null },
         {

@@ -1,15 +1,16 @@
-import type { Severity } from '../../../proto/schema/notify/config.ts';
-import type { Problem } from '../../../proto/schema/rpc/problems.ts';
-import type { SubscriberUpdate } from '../../state/fsm/notify/subscriber-updates.ts';
-import { entriesOf, type SavedRecords } from '../../state/fsm/notify/table.ts';
-import { eventLogReceiver } from '../notification.ts';
-
 /** What the leader stores about each problem between two passes. Times are cluster time in milliseconds. */
+
+import * as z from 'zod';
+import type { ShapeOf } from '../../../../proto/schema/bounded.ts';
+import type { Severity } from '../../../../proto/schema/notify/config.ts';
+import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
+import { alertFields, findings, list, number, severity, text, texts } from './fields.ts';
+import type { SubscriberUpdate } from './subscriber-updates.ts';
 
 export type SuppressionKind = 'silence' | 'maintenance' | 'start_period' | 'parent' | 'unconfirmed';
 
 /**
- * What the leader knows of one problem, stored as `progress/ID`. It is kept until the problem has ended and
+ * What the leader knows of one problem, such as why it is held back. It is kept until the problem has ended and
  * no notification about it is outstanding.
  */
 export interface ProblemRecord {
@@ -90,53 +91,69 @@ export interface PendingRecord {
   readonly isNotified: boolean;
 }
 
-/**
- * The recent periods of one check, node or service: its failures (see `decide/alerts/flapping.ts`), or the
- * warnings that one receiver has not been told of (see `decide/alerts/warnings.ts`).
- */
-export interface Flap {
-  /** When the record was written. */
-  readonly atClusterMs: number;
-  /** Unused, but a part of the stored format. */
-  readonly samples: number;
-  /** Whether it was flapping at its last change. */
-  readonly flapping: boolean;
-  /** Oldest first. A record without periods has expired. */
-  readonly periods?: readonly Period[] | undefined;
-}
+const flag = z.boolean();
 
-export interface Period {
-  readonly fromClusterMs: number;
-  /** `never` for a failure that has not ended. */
-  readonly lengthMs: number;
-  /** When the period stops counting. */
-  readonly expiresClusterMs: number;
-}
+const problem = z.object({
+  node: text,
+  service: text,
+  serviceName: text,
+  check: text,
+  checkName: text,
+  tags: list(text),
+  datacenter: text,
+  labels: texts,
+  meta: texts,
+  nodes: list(text).optional(),
+  kind: z.enum(['check', 'node', 'service', 'server']),
+  key: text,
+  id: text,
+  severity,
+  status: text,
+  output: text,
+  resultCause: alertFields.resultCause,
+  offset: number,
+  severityOffset: number,
+  sinceWallMs: number,
+  criticalSinceWallMs: number.nullable(),
+  failingMs: number,
+  criticalMs: number,
+  earlierMs: number,
+  healthyMs: number.optional(),
+  reopenedWallMs: number.optional(),
+  improvedOffset: number.optional(),
+  paused: z.enum(['', 'deregistered', 'left', 'pending']),
+  isStarting: flag,
+  startPeriodUntilWallMs: number.nullable(),
+  isMarked: flag,
+  causes: list(text),
+  ended: z.object({ atWallMs: number, status: text, output: text }).nullable(),
+} satisfies ShapeOf<Omit<Problem, 'site' | 'isFlapping' | 'isPassing'>>);
 
-/** Returns the name of the record with the failures of a key. No configured receiver has such a name. */
-export function flapName(key: string, severity: Severity): string {
-  return `${eventLogReceiver}/${severity === 'warning' ? warningPrefix : ''}${key}`;
-}
+const due = z.object({
+  receiver: text,
+  severity,
+  severityOffset: number,
+  atClusterMs: number,
+  isNotified: flag,
+} satisfies ShapeOf<PendingRecord>);
 
-const warningPrefix = 'warning ';
+const status = z.enum(['critical', 'warning', 'passing']);
 
-/** Returns the records that `flapName` names. */
-export function flapsOfProblems(
-  records: SavedRecords,
-): Array<{ key: string; severity: Severity; flap: Flap }> {
-  return entriesOf<Flap>(records, `flap/${eventLogReceiver}`).map(([name, flap]) =>
-    name.startsWith(warningPrefix)
-      ? { key: name.slice(warningPrefix.length), severity: 'warning', flap }
-      : { key: name, severity: 'critical', flap },
-  );
-}
-
-/** Returns the name of the record with the periods of a warning that the receiver has not been told of. */
-export function untoldName(receiver: string, key: string): string {
-  return `${receiver}/periods ${key}`;
-}
-
-/** Whether all periods are too old to count, so that the record can be deleted. */
-export function hasExpired({ periods }: Flap, nowClusterMs: number): boolean {
-  return (periods?.at(-1)?.expiresClusterMs ?? 0) <= nowClusterMs;
-}
+export const problemRecord = z.object({
+  announced: z
+    .object({ status, suppressed: text, serviceName: text, earlierMs: number, offset: number })
+    .nullable(),
+  severity: severity.nullable(),
+  suppressedBy: text.nullable() as z.ZodType<ProblemRecord['suppressedBy']>,
+  isAcknowledged: flag,
+  limited: list(z.object({ receiver: text, releasedClusterMs: number.nullable() })).optional(),
+  releasedClusterMs: number.nullable(),
+  parent: text,
+  maintenance: text.optional(),
+  due: list(due),
+  ended: problem.nullable(),
+  warning: z
+    .object({ findings, sinceClusterMs: number, acknowledgedFindings: findings.optional() })
+    .optional(),
+  receivers: list(text).optional(),
+} satisfies ShapeOf<ProblemRecord>);

@@ -1,0 +1,280 @@
+/** What a receiver knows after it has rejected messages, got another destination, or was removed. */
+import { describe, expect, test } from 'vitest';
+import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
+import { placesOf } from '../../../../server/notify/deliver/places.ts';
+import { hasGoneReceiver } from '../../../../server/notify/records/receivers.ts';
+import { membershipOf } from '../../fsm-harness.ts';
+import { Scenario } from '../scenario.ts';
+
+const delivered = () => ({ kind: 'delivered', detail: '' }) as const;
+const rejected = () => ({ kind: 'rejected', reason: 'HTTP 400' }) as const;
+const unreachable = () => ({ kind: 'retry', reason: 'HTTP 503' }) as const;
+
+const hook = (name: string, path = name) => ({
+  type: 'webhook' as const,
+  name,
+  url: `https://example.com/${path}`,
+});
+const only = (path: string): NotifySettings => ({ receivers: [hook('ops', path)] });
+const tablesOf = (run: Scenario) => run.fsm.fsm.state.notify;
+
+function started(settings: NotifySettings, traits: Scenario['traits'] = {}): Scenario {
+  const run = new Scenario();
+  run.traits = traits;
+  run.restart(settings);
+  run.seconds(5);
+  return run;
+}
+
+describe('a rejected message about an open problem', () => {
+  test('outlasts more than 1,000 further rejections', () => {
+    const others = Array.from({ length: 30 }, (_, n) => `other-${n}`);
+    const settings = (path: string): NotifySettings => ({
+      receivers: [hook('team', path), ...others.map((name) => hook(name))],
+      routes: [{ receiver: ['team', ...others] }],
+    });
+    const run = started(settings('typo'));
+    run.answer = rejected;
+    run.disk('critical', 10);
+    for (let n = 0; n < 20; n++) {
+      run.check(`c${n}`, { status: 'passing' });
+      for (const status of ['critical', 'passing'] as const) {
+        run.check(`c${n}`, { status });
+        run.seconds(30);
+      }
+    }
+    // Each receiver keeps the message about the disk.
+    expect(tablesOf(run).failed.size).toBe(1_000 + 31);
+    expect(run.listed('disk')).toMatchObject({
+      notified: [],
+      withheld: { text: expect.stringMatching(/^rejected by .*team/) },
+    });
+    run.take();
+    run.answer = delivered;
+    run.restart(settings('right'));
+    run.seconds(60);
+    expect(run.titles().filter((title) => title.startsWith('team disk'))).toEqual([
+      'team disk on web is critical',
+    ]);
+    expect(run.listed('disk')).toMatchObject({ notified: expect.arrayContaining(['team']), withheld: null });
+  });
+
+  test('is not replaced by its acknowledgement', () => {
+    const run = started(only('a'));
+    run.answer = ({ kind }) => (kind === 'firing' ? rejected() : delivered());
+    run.disk('critical', 10);
+    run.write({ kind: 'notify.acknowledge', incident: '', node: 'web', check: 'disk', by: 'ann' });
+    run.seconds(10);
+    expect(run.listed('disk').notified).toEqual([]);
+    run.take();
+    run.answer = delivered;
+    run.restart();
+    run.seconds(10);
+    expect(run.take()).toEqual(['ops firing 1: web (1)', 'ops acknowledged 2: web (1)']);
+  });
+
+  test('is shown only for the problem that it adds to a group', () => {
+    const run = started({ ...only('a'), routes: [{ receiver: 'ops', group: 'node' }] });
+    run.disk('critical', 60);
+    run.answer = rejected;
+    run.check('load', { status: 'critical' });
+    run.seconds(600);
+    expect(['disk', 'load'].map((id) => run.listed(id).notified)).toEqual([['ops'], []]);
+  });
+
+  test('in a summary is sent again after days, and counts as sent only then', () => {
+    const run = started(only('a'), { isForPeople: true, waitingMax: 50 });
+    const ids = Array.from({ length: 22 }, (_, n) => `c${n}`);
+    const notified = () => ids.filter((id) => run.listed(id).notified.length > 0).length;
+    run.answer = unreachable;
+    for (const id of ids) {
+      run.check(id, { status: 'critical' });
+      run.seconds(60);
+    }
+    run.answer = rejected;
+    run.seconds(300);
+    expect(run.sent.some(({ kind }) => kind === 'summary')).toBe(true);
+    expect(notified()).toBe(0);
+    run.withoutLeader(3 * 86_400);
+    run.answer = delivered;
+    run.restart();
+    run.seconds(300);
+    expect(notified()).toBe(22);
+  });
+});
+
+describe('a receiver with another destination', () => {
+  test('gets the open problem there once, and its end under the same id', () => {
+    const run = started(only('typo'));
+    run.disk('critical', 10);
+    run.restart(only('right'));
+    run.seconds(1);
+    expect(run.listed('disk').notified).toEqual([]);
+    for (let leaders = 0; leaders < 3; leaders++) {
+      run.restart();
+      run.seconds(10);
+    }
+    expect(run.listed('disk').notified).toEqual(['ops']);
+    run.disk('passing', 10);
+    expect(new Set(run.sent.map(({ incident }) => incident)).size).toBe(1);
+    expect(run.take()).toEqual(['ops firing 1: web (1)', 'ops firing 2: web (1)', 'ops resolved 3: web (1)']);
+  });
+
+  test('gets one message about a mass failure', () => {
+    const run = started(only('typo'));
+    for (let n = 0; n < 100; n++) run.check(`c${n}`, { status: 'critical' });
+    run.seconds(600);
+    const incidents = new Set(run.sent.splice(0).map(({ incident }) => incident));
+    run.restart(only('right'));
+    run.seconds(600);
+    expect(run.sent.map(({ incident }) => incident).sort()).toEqual([...incidents].sort());
+    expect(run.sent.reduce((sum, { total }) => sum + total, 0)).toBe(100);
+  });
+
+  test.each([unreachable, rejected])('gets a message that the old one did not take only once', (answer) => {
+    const run = started(only('typo'));
+    run.answer = answer;
+    run.disk('critical', 10);
+    run.take();
+    run.answer = delivered;
+    run.restart(only('right'));
+    run.seconds(60);
+    expect(run.take()).toEqual(['ops firing 1: web (1)']);
+  });
+
+  test.each([
+    ['is changed back at once', [only('b'), only('a')]],
+    ['only has a new password', [{ receivers: [{ ...hook('ops'), url: 'https://ann:new@example.com/a' }] }]],
+    [
+      'is renamed with a new password',
+      [{ receivers: [{ ...hook('new'), url: 'https://ann:new@example.com/a' }] }],
+    ],
+  ])('gets no repeat if it %s', (_, changes) => {
+    const run = started(only('a'));
+    run.disk('critical', 10);
+    run.take();
+    for (const settings of changes) {
+      run.restart(settings);
+      run.seconds(1);
+    }
+    run.seconds(60);
+    expect(run.take()).toEqual([]);
+    expect(run.listed('disk').notified).toHaveLength(1);
+  });
+
+  test('that is changed back gets what has begun in between', () => {
+    const run = started(only('a'));
+    run.restart(only('b'));
+    run.disk('critical', 10);
+    run.restart(only('a'));
+    run.seconds(10);
+    expect(run.take()).toEqual(['ops firing 1: web (1)', 'ops firing 2: web (1)']);
+  });
+
+  test('gets an acknowledged problem when it is released', () => {
+    const run = started(only('a'));
+    run.disk('critical', 10);
+    run.write({ kind: 'notify.acknowledge', incident: '', node: 'web', check: 'disk', by: 'ann' });
+    run.seconds(10);
+    run.take();
+    run.restart(only('b'));
+    run.seconds(60);
+    expect(run.take()).toEqual([]);
+    expect(run.listed('disk')).toMatchObject({ notified: [], withheld: { reason: 'acknowledged' } });
+  });
+
+  test('sends the open problem only to the added recipient of a mail', () => {
+    const mail = (...to: string[]) => ({
+      type: 'email' as const,
+      name: 'ops',
+      server: 'smtp:25',
+      from: 'a@b.c',
+      to,
+    });
+    const run = started({ receivers: [mail('ann@b.c')] });
+    run.disk('critical', 10);
+    run.restart({ receivers: [mail('ann@b.c', 'bob@b.c')] });
+    run.seconds(10);
+    run.restart({ receivers: [mail('bob@b.c')] });
+    run.seconds(10);
+    run.disk('passing', 10);
+    expect(run.sent.map(({ kind, informedPlaces }) => [kind, informedPlaces])).toEqual([
+      ['firing', undefined],
+      ['firing', placesOf(mail('ann@b.c'))],
+      ['resolved', undefined],
+    ]);
+  });
+});
+
+describe('a removed receiver', () => {
+  const both: NotifySettings = {
+    receivers: [hook('ops'), hook('old')],
+    routes: [{ receiver: ['ops', 'old'] }],
+  };
+  const rowsOfOld = (run: Scenario) => {
+    const { recent: _, ...tables } = tablesOf(run);
+    return Object.values(tables).flatMap((rows) =>
+      [...rows].filter((row) => JSON.stringify(row).includes('"old"')),
+    );
+  };
+
+  test.each([delivered, unreachable, rejected])('leaves no row behind', (answer) => {
+    const run = started(both);
+    run.answer = (queued) => (queued.receiver === 'old' ? answer() : delivered());
+    run.disk('critical', 10);
+    expect(rowsOfOld(run)).not.toEqual([]);
+    run.restart(only('ops'));
+    run.seconds(5);
+    expect(rowsOfOld(run)).toEqual([]);
+    expect(run.listed('disk')).toMatchObject({ notified: ['ops'], withheld: null });
+  });
+
+  test('that is added again gets the open problems', () => {
+    const run = started(both);
+    run.disk('critical', 10);
+    run.take();
+    for (const settings of [only('ops'), both]) {
+      run.restart(settings);
+      run.seconds(10);
+    }
+    expect(run.take()).toEqual(['old firing 1: web (1)']);
+  });
+
+  function missingInLeadersFiles(): Scenario {
+    const run = started(both);
+    run.fsm.commitMembership(membershipOf(['id-s1', 'id-s2', 'id-s3']));
+    run.answer = (queued) => (queued.receiver === 'old' ? unreachable() : delivered());
+    run.disk('critical', 10);
+    run.answer = delivered;
+    run.restart(only('ops'));
+    run.seconds(10);
+    run.take();
+    return run;
+  }
+
+  test('keeps its messages for as long as the files of the servers differ', () => {
+    const run = missingInLeadersFiles();
+    run.write({
+      kind: 'warning.begin',
+      warning: { kind: 'config', subject: 'id-s1', node: 's1', output: 'differs', receivers: [] },
+    });
+    run.disk('passing', 3_600);
+    expect(hasGoneReceiver(run.fsm.fsm.state, run.fsm)).toBe(false);
+    run.restart();
+    run.seconds(5);
+    run.take();
+    run.restart(both);
+    run.seconds(5);
+    expect(run.take()).toEqual(['old firing 1: web (1)', 'old resolved 2: web (1)']);
+  });
+
+  test('leaves no row behind once the files of all servers lack it', () => {
+    const run = missingInLeadersFiles();
+    expect(hasGoneReceiver(run.fsm.fsm.state, run.fsm)).toBe(false);
+    run.seconds(30);
+    expect(hasGoneReceiver(run.fsm.fsm.state, run.fsm)).toBe(true);
+    run.restart();
+    run.seconds(5);
+    expect(rowsOfOld(run)).toEqual([]);
+  });
+});
