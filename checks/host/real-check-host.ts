@@ -9,6 +9,7 @@ import { hostRandom } from '../../proto/runtime/host-random.ts';
 import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import { hasLinuxProc } from '../../proto/runtime/linux.ts';
 import type { LightAbortSignal } from '../../proto/runtime/tasks/light-abort.ts';
+import type { IpVersion } from '../../proto/schema/definitions.ts';
 import { Sandbox, type SandboxOptions } from '../script/sandbox.ts';
 import type { AddressFilter, CheckHost } from '../types/index.ts';
 import { hostLookup, type Lookup } from './dns/lookup.ts';
@@ -87,17 +88,17 @@ function networkClients(lookup: Lookup, proxyFor: ProxyFor) {
     resolver: hostResolver(undefined, lookup),
     openKubernetes: async (kubeconfigFile: string, signal: LightAbortSignal) =>
       (await loadKubernetesApi()).openApi(kubeconfigFile, signal, { lookup, proxyFor }),
-    addressesOf: async (host: string, limits: Deadline) => {
+    addressesOf: async (host: string, limits: Deadline, version?: IpVersion) => {
       const timedOut = () => new NetworkError('ETIMEDOUT', `lookup ${host}: i/o timeout`);
-      const found = await withinDeadline(limits, timedOut, (signal) => lookup(host, signal, 0));
+      const found = await withinDeadline(limits, timedOut, (signal) => lookup(host, signal, 0, version));
       return found.map(({ address }) => address);
     },
   };
 }
 
 function filtered(lookup: Lookup, filter: AddressFilter): Lookup {
-  return async (host, signal, port) => {
-    const found = await lookup(host, signal);
+  return async (host, signal, port, version) => {
+    const found = await lookup(host, signal, port, version);
     const addresses = found.map(({ address }) => address);
     const allowed = filter(addresses, port);
     if (allowed.length === 0) throw new NetworkError('EPERM', `connections to ${host} are not allowed`);

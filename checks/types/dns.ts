@@ -9,10 +9,10 @@ import { networkFailure } from './network-failure.ts';
 
 export function dnsCheck(resolver: Resolver): CheckType<SpecOf<'dns'>> {
   return {
-    async run({ name, recordType, server, expect }, { timeoutMs, signal, outputBytesMax }) {
+    async run({ name, recordType, server, expect, ipVersion }, { timeoutMs, signal, outputBytesMax }) {
       const title = `DNS ${recordType} ${name}`;
       try {
-        const records = await resolver.resolve(name, recordType, { server, timeoutMs, signal });
+        const records = await resolver.resolve(name, recordType, { server, ipVersion, timeoutMs, signal });
         if (records.length === 0)
           return critical(`${title}: no records`, {
             resultCause: { kind: 'name-not-found' },

@@ -26,12 +26,13 @@ const servingStatuses = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN']
 
 export function grpcCheck(http2: Http2Client): CheckType<SpecOf<'grpc'>> {
   return {
-    async run({ target, service, tls }, { timeoutMs, signal }) {
+    async run({ target, service, tls, ipVersion }, { timeoutMs, signal }) {
       const name = formatAddress(target) + (service === '' ? '' : `/${service}`);
       try {
         const response = await http2.post({
           target,
           tls,
+          ipVersion,
           timeoutMs,
           signal,
           path,

@@ -8,9 +8,9 @@ import { networkFailure, opaque } from './network-failure.ts';
 
 export function h2pingCheck(http2: Http2Client): CheckType<SpecOf<'h2ping'>> {
   return {
-    async run({ target, tls }, { timeoutMs, signal }) {
+    async run({ target, tls, ipVersion }, { timeoutMs, signal }) {
       try {
-        const roundTripMs = await http2.ping({ target, tls, timeoutMs, signal });
+        const roundTripMs = await http2.ping({ target, tls, ipVersion, timeoutMs, signal });
         return passing(`HTTP2 ping of ${formatAddress(target)} was successful`, { details: { roundTripMs } });
       } catch (error) {
         return opaque(networkFailure(error, (message) => `Failed to send HTTP2 ping: ${message}`));

@@ -16,7 +16,7 @@ import { bodyText, headerText } from './http-text.ts';
 const shownLengthMax = 200;
 const measuredMax = 16;
 export const bodyAssertedBytesMax = 1_048_576;
-const tooLong = 'the body is longer than 1 MiB, and only its first MiB is checked';
+export const tooLong = 'the body is longer than 1 MiB, and only its first MiB is checked';
 
 export interface Failure {
   readonly status: 'warning' | 'critical';
@@ -26,6 +26,9 @@ export interface Failure {
   /** Set if the answer itself was right, as when it was slow or its certificate expires soon. */
   readonly isRightAnswer?: boolean;
 }
+
+/** A warning, because an unwanted text may be in the part of the body that was not read. */
+export const uncheckedRest: Failure = { status: 'warning', text: tooLong, finding: 'too long' };
 
 export interface TimedResponse {
   readonly response: HttpResponse;
@@ -87,6 +90,7 @@ export function incompleteBody({ message }: Error): Failure {
 
 export function needsBody(assertion: HttpAssertion | null): boolean {
   if (assertion === null) return false;
+  if (assertion.bodyExpressions !== undefined) return true;
   const { json, bodyContains, bodyLacks, bodyIsOneOf, bodyIsNoneOf, bodyPatterns } = assertion;
   return [json, bodyContains, bodyLacks, bodyIsOneOf, bodyIsNoneOf, bodyPatterns].some(
     ({ length }) => length > 0,
@@ -141,10 +145,7 @@ function bodyFailures({ bodyContains, bodyLacks }: HttpAssertion, response: Http
       failure(`body lacks "${text}"${caseHint(text)}${isTooLong ? `; ${tooLong}` : ''}`),
     ),
     ...unwanted.map((text) => failure(`body contains "${text}"`)),
-    // Warn, because the unwanted text may be in the part of the body that was not read.
-    ...(isTooLong && bodyLacks.length > 0
-      ? [{ status: 'warning', text: tooLong, finding: 'too long' } as const]
-      : []),
+    ...(isTooLong && bodyLacks.length > 0 ? [uncheckedRest] : []),
   ];
 }
 

@@ -7,11 +7,11 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   type HttpClient,
   type HttpRequest,
-  type HttpResponse,
   NetworkError,
   type Redirect,
 } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
+import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import { nodeHttp } from '../../proto/runtime/network/node-http.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import type { PhaseTimes } from '../../proto/schema/http-phases.ts';
@@ -27,14 +27,18 @@ import {
   bodyAssertedBytesMax,
   causeOfResponse,
   expiryWarnings,
+  type Failure,
   incompleteBody,
   needsBody,
   needsCertificate,
+  type TimedResponse,
 } from './http-assertion.ts';
 import { bodyText } from './http-text.ts';
 import { networkFailure } from './network-failure.ts';
 import { PhaseTimer } from './phase-timer.ts';
 import { mayBeLoginPage, withheldText } from './withheld-credentials.ts';
+
+const loadExpressions = lazyImport(() => import('./http-expressions.ts'));
 
 /** Maximum number of redirects to follow, as in Go. */
 const redirectsMax = 10;
@@ -79,6 +83,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
       // Servers refuse a method in lower case.
       const method = spec.method.toUpperCase();
       const route: Route = { redirect: '', proxy: '', withheld: [], isTrusted: false };
+      let lastUrl = spec.url;
       const phases = new PhaseTimer(clock);
       try {
         const response = await http.request({
@@ -98,6 +103,7 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           redirectsMax: spec.followRedirects ? redirectsMax : 0,
           staysOnSite: staysOnSite(spec),
           onRedirect: ({ url, withheld, isTrusted }) => {
+            lastUrl = url;
             Object.assign(route, { redirect: shownUrl(url, context), withheld, isTrusted });
           },
           onProxy: (proxy) => {
@@ -107,18 +113,31 @@ export function httpCheck(http: HttpClient, clock: Pick<Clock, 'nowMs' | 'wallMs
           tls: spec.tls,
           proxy: spec.proxy,
           nameServer: spec.nameServer,
+          ipVersion: spec.ipVersion,
           needsCertificate: spec.watchesCertificates !== undefined || needsCertificate(spec.assertion),
           signal,
         });
         answered.add(spec);
+        const latencyMs = clock.nowMs() - startedAtMs;
+        const phasesMs = phases.end();
+        const { assertion } = spec;
+        let ofExpressions: readonly Failure[] = [];
+        if (assertion?.bodyExpressions || assertion?.url) {
+          const last = { href: lastUrl, shown: shownUrl(lastUrl, context) };
+          ofExpressions = await (await loadExpressions()).expressionFailures(
+            assertion,
+            response,
+            last,
+            timeoutMs,
+          );
+        }
         return resultOf(
           spec,
-          response,
-          clock.nowMs() - startedAtMs,
-          clock.wallMs(),
+          { response, latencyMs, wallMs: clock.wallMs() },
+          ofExpressions,
           context,
           route,
-          phases.end(),
+          phasesMs,
         );
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
@@ -215,18 +234,18 @@ function headersOf(spec: HttpSpec): HttpRequest['headers'] {
 
 function resultOf(
   spec: HttpSpec,
-  response: HttpResponse,
-  latencyMs: number,
-  wallMs: number,
+  timed: TimedResponse,
+  ofExpressions: readonly Failure[],
   { outputBytesMax, redact = (text) => text }: RunContext,
   route: Route,
   phasesMs: PhaseTimes,
 ): CheckResult {
   const { method, url, assertion, watchesCertificates, allowsIncompleteBody } = spec;
+  const { response, latencyMs } = timed;
   const { status, statusText, bodyError } = response;
-  const timed = { response, latencyMs, wallMs };
   const metrics: Metric[] = [];
   const failures = assertResponse(assertion, timed, metrics);
+  for (const failure of ofExpressions) failures.push(failure);
   // A stream of events says that it never ends.
   const isStream =
     bodyError?.code === 'ETIMEDOUT' && /^text\/event-stream\b/i.test(response.headers['content-type'] ?? '');
@@ -245,7 +264,7 @@ function resultOf(
   const isPrivate =
     ofStatus === 'passing' &&
     sendsCredentials(spec, redact) &&
-    (failures.length === 0 || answerFailures(assertion, response).length === 0);
+    (failures.length === 0 || answerFailures(assertion, response).length + ofExpressions.length === 0);
   const kept = isPrivate ? '' : bodyText(response, firstBytes(response.body, outputBytesMax));
   const body = !isPrivate && response.body.length >= outputBytesMax ? redact(kept, /$/g) : kept;
   const end = `${isCritical ? proxyText(route) : ''}${route.redirect && ` (redirected to ${route.redirect})`}`;

@@ -2,9 +2,11 @@
  * Sends a ping every second until the first response, with the host's `ping` program: raw sockets need
  * privileges that the agent should not have.
  */
+import { isIP } from 'node:net';
 import type { Clock, Timer } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { hostLimits } from '../../proto/schema/host-limits.ts';
+import { networkError } from '../host/network/network-error.ts';
 import { textOf } from '../output-buffer.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import {
@@ -15,6 +17,8 @@ import {
   type RunContext,
   withCause,
 } from './check-type.ts';
+import type { CheckHost } from './index.ts';
+import { networkFailure } from './network-failure.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
 /** The line of a response, with the round-trip time in milliseconds. */
@@ -55,21 +59,40 @@ export function isPingForbidden(text: string): boolean {
   );
 }
 
-export function icmpCheck(sandbox: Sandbox, clock: Clock, service?: PingService): CheckType<SpecOf<'icmp'>> {
+export function icmpCheck(
+  sandbox: Sandbox,
+  clock: Clock,
+  service?: PingService,
+  addressesOf?: CheckHost['addressesOf'],
+): CheckType<SpecOf<'icmp'>> {
   return {
-    run(spec, context) {
+    async run(spec, context) {
+      let address = spec.host;
+      // The ping service takes no option such as `-6`, so the address has to say which version to use.
+      if (spec.ipVersion !== undefined && isIP(address) === 0) {
+        if (addressesOf === undefined) return notPinged(`ICMP ${spec.host}: this host cannot resolve names`);
+        try {
+          address = (await addressesOf(spec.host, context, spec.ipVersion))[0]!;
+        } catch (error) {
+          return networkFailure(
+            networkError(error, 'icmp', spec.host),
+            (message) => `ICMP ${spec.host}: ${message.replace(/^dial icmp: /, '')}`,
+          );
+        }
+      }
       let timer: Timer | undefined;
       const onWaiting = (isWaiting: boolean) => {
         timer?.cancel();
         if (isWaiting) timer = clock.after(shareInSlot * context.timeoutMs, () => context.freeSlot?.());
       };
-      return runPing(spec, context, { sandbox, service, onWaiting }).finally(() => onWaiting(false));
+      return runPing(spec, address, context, { sandbox, service, onWaiting }).finally(() => onWaiting(false));
     },
   };
 }
 
 async function runPing(
   { host, warningMs, criticalMs }: SpecOf<'icmp'>,
+  address: string,
   context: RunContext,
   {
     sandbox,
@@ -81,8 +104,8 @@ async function runPing(
   // response. So the agent stops ping. The count only ends a ping whose agent was killed.
   const count = countPerSecond * Math.ceil(context.timeoutMs / 1_000);
   // The `ping` of macOS takes an IPv6 address for an unknown name.
-  const program = process.platform === 'darwin' && host.includes(':') ? 'ping6' : 'ping';
-  const args = [program, '-n', '-c', String(count), host];
+  const program = process.platform === 'darwin' && address.includes(':') ? 'ping6' : 'ping';
+  const args = [program, '-n', '-c', String(count), address];
   const limits = { ...context, outputBytesMax: Math.max(context.outputBytesMax, outputBytesMin) };
   onWaiting(true);
   const run = await sandbox.run(
@@ -96,7 +119,7 @@ async function runPing(
   const own = { output: startError ?? textOf(output), timedOut };
   const timeoutMs = Math.max(1, context.timeoutMs - durationMs);
   const ping = isPingForbidden(own.output)
-    ? await service?.(host, response, { ...limits, timeoutMs }, () => onWaiting(true))
+    ? await service?.(address, response, { ...limits, timeoutMs }, () => onWaiting(true))
     : own;
   if (!ping) return notPinged(`ICMP ${host}: ${hostLimits.ping_socket}\n${own.output}`);
   const roundTrip = response.exec(ping.output)?.[1];

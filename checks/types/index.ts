@@ -4,7 +4,7 @@ import type { Dialer, HostFacts, Http2Client, HttpClient, Resolver } from '../..
 import type { Clock } from '../../proto/runtime/host.ts';
 import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import { factsOf } from '../../proto/schema/check-type-table.ts';
-import type { CheckSpec, CheckTypeName, SpecOf } from '../../proto/schema/definitions.ts';
+import type { CheckSpec, CheckTypeName, IpVersion, SpecOf } from '../../proto/schema/definitions.ts';
 import type { KubernetesHost } from '../kubernetes/api.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { AliasSource } from './alias.ts';
@@ -34,7 +34,11 @@ export interface CheckHost extends KubernetesHost {
   /** Default: none. */
   readonly pingService?: PingService;
   /** Resolves a name as the network clients do. Rejects with a NetworkError. */
-  addressesOf?(host: string, limits: Pick<RunContext, 'timeoutMs' | 'signal'>): Promise<string[]>;
+  addressesOf?(
+    host: string,
+    limits: Pick<RunContext, 'timeoutMs' | 'signal'>,
+    version?: IpVersion,
+  ): Promise<string[]>;
   /** Whether the environment names a proxy for this URL. */
   hasProxyFor?(url: string): boolean;
   /** Returns network clients that only connect to the addresses that `filter` allows. */
@@ -79,12 +83,12 @@ const loaders: { readonly [Name in RunnableName]: Loader<SpecOf<Name>> } = {
   kubernetes: loader(() => import('./kubernetes.ts'), (m, host) => m.kubernetesCheck(host)),
   http: loader(() => import('./http.ts'), (m, host) => m.httpCheck(host.http, host.clock)),
   tcp: loader(() => import('./tcp.ts'), (m, host) => m.tcpCheck(host.dialer, host.clock)),
-  udp: loader(() => import('./udp.ts'), (m, host) => m.udpCheck(host.dialer)),
+  udp: loader(() => import('./udp.ts'), (m, host) => m.udpCheck(host.dialer, host.clock)),
   grpc: loader(() => import('./grpc.ts'), (m, host) => m.grpcCheck(host.http2)),
   h2ping: loader(() => import('./h2ping.ts'), (m, host) => m.h2pingCheck(host.http2)),
   dns: loader(() => import('./dns.ts'), (m, host) => m.dnsCheck(host.resolver)),
   tls: loader(() => import('./tls.ts'), (m, host) => m.tlsCheck(host.dialer, host.clock)),
-  icmp: loader(() => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox, host.clock, host.pingService)),
+  icmp: loader(() => import('./icmp.ts'), (m, host) => m.icmpCheck(host.sandbox, host.clock, host.pingService, host.addressesOf)),
   snmp: loader(() => import('./snmp.ts'), (m, host) => m.snmpCheck(host.dialer, host.clock)),
   alias: loader(() => import('./alias.ts'), (m, host) => m.aliasCheck(host.aliases)),
   disk: loader(() => import('./disk.ts'), (m, host) => m.diskCheck(host)),

@@ -28,11 +28,11 @@ export function snmpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckTyp
   const samples = new WeakMap<Spec, Sample>();
   return {
     async run(spec, { timeoutMs, signal, outputBytesMax }) {
-      const { target, credentials } = spec;
+      const { target, credentials, ipVersion } = spec;
       let wasAsked = false;
       let result: CheckResult;
       try {
-        const reading = await dialer.exchangeDatagrams({ target, timeoutMs, signal }, (socket) => {
+        const reading = await dialer.exchangeDatagrams({ target, ipVersion, timeoutMs, signal }, (socket) => {
           wasAsked = true;
           // Return a device's error instead of throwing it. The device has answered, so the dialer should not
           // try its other addresses.

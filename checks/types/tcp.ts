@@ -1,11 +1,14 @@
-/** Checks that a TCP port accepts connections, and with TLS that the handshake succeeds. */
+/** Checks that a TCP port accepts connections, with TLS that the handshake succeeds, and with `expect` its answer. */
 
 import { formatAddress } from '../../proto/parse/address.ts';
 import { type Dialer, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
+import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
 import { type CheckType, passing } from './check-type.ts';
 import { dialFailure, networkFailure } from './network-failure.ts';
+
+const loadTalk = lazyImport(() => import('./tcp-answer.ts'));
 
 const mysqlPort = 3306;
 /** MySQL looks up the name of a new client before it sends its greeting. */
@@ -17,11 +20,14 @@ const mysqlWaitMs = 5_000;
 const otherWaitMs = 200;
 const runsBetweenWaits = 10;
 
-export function tcpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckType<SpecOf<'tcp'>> {
+export function tcpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs' | 'after'>): CheckType<SpecOf<'tcp'>> {
   const histories = new WeakMap<SpecOf<'tcp'>, { connections: number; isMysql: boolean }>();
   return {
-    async run(spec, { timeoutMs, signal }) {
-      const { target, tls } = spec;
+    async run(spec, context) {
+      if ((spec.send ?? spec.expect) !== undefined)
+        return (await loadTalk()).talkOverTcp(dialer, clock, spec, context);
+      const { timeoutMs, signal } = context;
+      const { target, tls, ipVersion } = spec;
       const history = histories.getOrInsert(spec, { connections: 0, isMysql: target.port === mysqlPort });
       const startedAtMs = clock.nowMs();
       let latencyMs: number | undefined;
@@ -31,7 +37,8 @@ export function tcpCheck(dialer: Dialer, clock: Pick<Clock, 'nowMs'>): CheckType
         return Math.min(history.isMysql ? mysqlWaitMs : isDue ? otherWaitMs : 0, (timeoutMs - latencyMs) / 2);
       };
       try {
-        if ((await dialer.tcp({ target, tls, timeoutMs, signal, onConnect })).isMysql) history.isMysql = true;
+        if ((await dialer.tcp({ target, tls, ipVersion, timeoutMs, signal, onConnect })).isMysql)
+          history.isMysql = true;
         // The wait for a greeting is no part of the response time.
         return passing(
           `TCP connect ${formatAddress(target)}: Success`,

@@ -12,13 +12,14 @@ const resultCause = { kind: 'certificate' } as const;
 
 export function tlsCheck(dialer: Dialer, clock: Pick<Clock, 'wallMs'>): CheckType<SpecOf<'tls'>> {
   return {
-    async run({ target, tls, starttls, limits }, { timeoutMs, signal }) {
+    async run({ target, tls, starttls, limits, ipVersion }, { timeoutMs, signal }) {
       const title = `TLS ${formatAddress(target)}`;
       try {
         const { certificate } = await dialer.tcp({
           target,
           tls,
           starttls,
+          ipVersion,
           timeoutMs,
           signal,
           needsCertificate: true,

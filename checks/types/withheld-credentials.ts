@@ -22,8 +22,15 @@ export function mayBeLoginPage(
   return withheld.length > 0 && !isTrusted && !(assertion !== null && requiresContent(assertion));
 }
 
-function requiresContent({ bodyContains, bodyIsOneOf, bodyPatterns, json }: HttpAssertion): boolean {
+function requiresContent({
+  bodyContains,
+  bodyIsOneOf,
+  bodyPatterns,
+  bodyExpressions,
+  json,
+}: HttpAssertion): boolean {
   return (
+    (bodyExpressions?.wanted.length ?? 0) > 0 ||
     bodyContains.some((text) => text.trim() !== '') ||
     bodyIsOneOf.length > 0 ||
     bodyPatterns.some((pattern) => /[^*\s]/.test(pattern)) ||

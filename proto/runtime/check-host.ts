@@ -3,7 +3,7 @@
  * tests pass fakes.
  */
 
-import type { StarttlsProtocol, TlsSettings } from '../schema/definitions.ts';
+import type { IpVersion, StarttlsProtocol, TlsSettings } from '../schema/definitions.ts';
 import type { HttpPhase } from '../schema/http-phases.ts';
 import type { Endpoint } from './host.ts';
 import type { LightAbortSignal } from './tasks/light-abort.ts';
@@ -106,6 +106,8 @@ export interface HttpRequest {
    * this host.
    */
   readonly nameServer?: Endpoint | undefined;
+  /** Connects only to addresses of this version, also after a redirect. Default: to any. */
+  readonly ipVersion?: IpVersion | undefined;
   /** Unix socket to connect to instead of the URL's host. */
   readonly socketPath?: string;
   /**
@@ -150,6 +152,8 @@ export interface DialRequest {
   readonly tls: TlsSettings | null;
   /** Plain-text protocol in which to request TLS (STARTTLS) before the handshake. Default: none. */
   readonly starttls?: StarttlsProtocol | undefined;
+  /** Connects only to addresses of this version. Default: to any. */
+  readonly ipVersion?: IpVersion | undefined;
   readonly signal?: LightAbortSignal;
 }
 
@@ -160,6 +164,12 @@ export interface TcpRequest extends DialRequest, Pick<HttpRequest, 'needsCertifi
    */
   readonly onConnect?: () => number;
 }
+
+/**
+ * Resolves with the next piece of what the server has sent, or with null at its end. Rejects after the timeout
+ * or an error of the connection. Do not call it again before the previous call has settled.
+ */
+export type NextPiece = () => Promise<Uint8Array | null>;
 
 /** A UDP socket that sends to one address. */
 export interface DatagramSocket {
@@ -185,8 +195,13 @@ export interface Dialer {
   tcp(
     request: TcpRequest,
   ): Promise<{ readonly certificate: CertificateFacts | null; readonly isMysql?: true }>;
-  /** Sends a datagram and waits for a response; false if none arrives. */
-  udp(request: Omit<DialRequest, 'tls'>): Promise<boolean>;
+  /** Connects, sends the text if there is one, lets `read` read the answer, and closes. */
+  talk(
+    request: DialRequest & { readonly send?: string | undefined },
+    read: (next: NextPiece) => Promise<void>,
+  ): Promise<void>;
+  /** Sends a datagram, by default an empty one, and waits for a response; false if none arrives. */
+  udp(request: Omit<DialRequest, 'tls'> & { readonly send?: string | undefined }): Promise<boolean>;
   /**
    * Runs `exchange` on each IP address that the request's host resolves to, until one attempt succeeds. An
    * exchange is aborted if the port is closed or the timeout expires.
@@ -232,6 +247,8 @@ export interface Resolver {
     type: RecordType,
     options: {
       readonly server: Endpoint | null;
+      /** Asks only the name servers with an address of this version. Default: all. */
+      readonly ipVersion?: IpVersion | undefined;
       readonly timeoutMs: number;
       readonly signal?: LightAbortSignal;
     },

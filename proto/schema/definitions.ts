@@ -11,6 +11,7 @@ export type { CheckSpec, CheckTypeName, SpecOf } from './definitions/check-types
 export type { DecodeOptions } from './definitions/decode.ts';
 export type { TlsSettings } from './definitions/fields.ts';
 export type { HttpAssertion, JsonExpectation, StatusRange } from './definitions/http-assertion.ts';
+export type { IpVersion } from './definitions/ip-version.ts';
 export type { StarttlsProtocol } from './definitions/network-checks.ts';
 export type { DefinitionProblem, ParsedDefinition } from './definitions/problem.ts';
 export { parseServiceDefinition, type ServiceDefinition, serviceInput } from './definitions/service.ts';

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { hostLookup } from '../../../checks/host/dns/lookup.ts';
-import { closeTls } from '../../../checks/host/network/connect.ts';
+import { closeCleanly } from '../../../checks/host/network/connect.ts';
 import { withinDeadline } from '../../../checks/host/network/deadline.ts';
 import { connect } from '../../../checks/host/network/dialer.ts';
 import { timeoutError } from '../../../checks/host/network/network-error.ts';
@@ -76,7 +76,7 @@ export function realProbes(): Probes & { stop(): Promise<void> } {
       const handshake = async (signal: LightAbortSignal) => {
         const socket = (await connect(request, lookup, signal)) as TLSSocket;
         const { fingerprint256: fingerprint, subjectaltname = '', valid_to } = socket.getPeerCertificate();
-        await closeTls(socket, starttls && quitCommands[starttls], signal);
+        await closeCleanly(socket, starttls && quitCommands[starttls], signal);
         const names = subjectaltname.split(', ').map((entry) => entry.replace(/^DNS:/, '').toLowerCase());
         const hasExpired = Date.parse(valid_to) < Date.now();
         return { fingerprint, names: names.filter(isPlainName), hasExpired };

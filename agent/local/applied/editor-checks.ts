@@ -25,7 +25,7 @@ export async function runForEditor(
   }
   if (spec.type !== 'icmp') return type.run(spec, context);
   if (addressesOf === undefined) return refusal('this host cannot resolve names');
-  return addressesOf(spec.host, context).then(
+  return addressesOf(spec.host, context, spec.ipVersion).then(
     // Many hosts have no route for IPv6.
     (addresses) => type.run({ ...spec, host: addresses.find(isIPv4) ?? addresses[0]! }, context),
     (error: unknown) => networkFailure(error, (message) => `ICMP ${spec.host}: ${message}`),

@@ -14,12 +14,12 @@ import { hostResolver } from './resolver.ts';
  */
 export function lookupAt(server: Endpoint, lookup: Lookup, timeoutMs: number): Lookup {
   const resolver = hostResolver(undefined, lookup);
-  return async (host, signal, port) => {
-    if (isIP(host) !== 0) return lookup(host, signal, port);
+  return async (host, signal, port, version) => {
+    if (isIP(host) !== 0) return lookup(host, signal, port, version);
     const ask = (type: 'A' | 'AAAA') => resolver.resolve(host, type, { server, timeoutMs, signal });
-    const addresses = await ask('A').catch((error) => {
+    const addresses = await ask(version === 6 ? 'AAAA' : 'A').catch((error) => {
       if (signal.aborted) throw signal.reason;
-      if (error.code === 'ENODATA') return ask('AAAA');
+      if (error.code === 'ENODATA' && version === undefined) return ask('AAAA');
       throw error;
     });
     return (await Promise.all(addresses.map((address) => lookup(address, signal, port)))).flat();

@@ -14,6 +14,7 @@ import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { hostClock } from '../../../proto/runtime/host-clock.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { sharePending } from '../../../proto/runtime/tasks/share-pending.ts';
+import type { IpVersion } from '../../../proto/schema/definitions.ts';
 import { orNullAfter } from '../../types/timeout.ts';
 import { unlessAborted } from '../network/deadline.ts';
 import { isNegative, LookupError, NameServers } from './name-servers.ts';
@@ -35,9 +36,19 @@ export type { Address } from './resolver-files.ts';
  * Resolves a host name or IP address to at least one address, in the order in which to try them. Rejects with
  * a LookupError, or with the reason of the AbortSignal. `port` is the port that the check will connect to.
  * The lookup needs it because checks distributed with `rollcall apply` may be forbidden to connect to some
- * addresses and ports.
+ * addresses and ports. With `version`, all addresses have that version.
  */
-export type Lookup = (host: string, signal: LightAbortSignal, port?: number) => Promise<readonly Address[]>;
+export type Lookup = (
+  host: string,
+  signal: LightAbortSignal,
+  port?: number,
+  version?: IpVersion,
+) => Promise<readonly Address[]>;
+
+/** Returns a lookup for a check with `ip_version`. */
+export function pinned(lookup: Lookup, version: IpVersion | undefined): Lookup {
+  return version === undefined ? lookup : (host, signal, port) => lookup(host, signal, port, version);
+}
 
 export interface LookupFiles {
   readonly hosts: string;
@@ -74,21 +85,24 @@ export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53):
     { name: source }: NameSource,
     name: string,
     signal: LightAbortSignal,
+    version: IpVersion | undefined,
   ): Promise<SourceResult> {
-    if (source === 'files') return resultOf(name, (await hosts()).get(normalize(name)) ?? []);
-    if (source === 'dns') return queryDns(name, await resolvConf(), signal);
-    return unlessAborted(signal, systemLookup(name));
+    if (source === 'files') return resultOf(name, (await hosts()).get(normalize(name)) ?? [], version);
+    if (source === 'dns') return queryDns(name, await resolvConf(), signal, version);
+    const result = await unlessAborted(signal, systemLookup(name));
+    return result.status === 'SUCCESS' ? resultOf(name, result.addresses, version) : result;
   }
 
-  return async (name, signal) => {
+  return async (name, signal, _port, version) => {
     const literal = addressOf(name);
+    if (literal !== null && literal.family !== (version ?? literal.family)) throw notFound(name, version);
     if (literal !== null) return [literal];
     const { timeoutMs } = await resolvConf();
     const used = (await sources()).filter((source) => supports(source.name, normalize(name)));
     const late: Array<Promise<SourceResult>> = [];
     let failure: LookupError | undefined;
     for (const [index, source] of used.entries()) {
-      const pending = query(source, name, signal);
+      const pending = query(source, name, signal, version);
       const isLast = index === used.length - 1;
       const result = await (isLast ? pending : orNullAfter(clock, timeoutMs, pending));
       if (result === null) {
@@ -109,8 +123,8 @@ export function hostLookup(files: LookupFiles = hostFiles, nameServerPort = 53):
       if (result.status === 'SUCCESS') return ipv6First(result.addresses);
       failure = result.error;
     }
-    if (isLocalhost(normalize(name))) return loopback;
-    throw failure ?? notFound(name);
+    if (isLocalhost(normalize(name))) return ofVersion(loopback, version);
+    throw failure ?? notFound(name, version);
   };
 }
 
@@ -119,15 +133,23 @@ function normalize(name: string): string {
 }
 
 /** Creates the "no such host" error. `server` is the name server that gave this answer, if any. */
-function notFound(name: string, server?: Endpoint): LookupError {
+function notFound(name: string, version?: IpVersion, server?: Endpoint): LookupError {
   const where = server === undefined ? '' : ` on ${formatAddress(server)}`;
-  return new LookupError('ENOTFOUND', `lookup ${name}${where}: no such host`);
+  return new LookupError(
+    'ENOTFOUND',
+    `lookup ${name}${where}: ${version ? `no IPv${version} address` : 'no such host'}`,
+  );
 }
 
-function resultOf(name: string, addresses: readonly Address[]): SourceResult {
+function ofVersion(addresses: readonly Address[], version: IpVersion | undefined): readonly Address[] {
+  return version === undefined ? addresses : addresses.filter(({ family }) => family === version);
+}
+
+function resultOf(name: string, all: readonly Address[], version?: IpVersion): SourceResult {
+  const addresses = ofVersion(all, version);
   return addresses.length > 0
     ? { status: 'SUCCESS', addresses }
-    : { status: 'NOTFOUND', error: notFound(name) };
+    : { status: 'NOTFOUND', error: notFound(name, version) };
 }
 
 const loopback: readonly Address[] = [
@@ -162,13 +184,22 @@ function ipv6First(addresses: readonly Address[]): readonly Address[] {
 }
 
 /** Queries the name with the domains of the search list, see resolv.conf(5). */
-async function queryDns(name: string, conf: ResolvConf, signal: LightAbortSignal): Promise<SourceResult> {
+async function queryDns(
+  name: string,
+  conf: ResolvConf,
+  signal: LightAbortSignal,
+  version: IpVersion | undefined,
+): Promise<SourceResult> {
   const nameServers = new NameServers(conf.servers, conf.timeoutMs);
   let failure: LookupError | undefined;
   let lastServer: Endpoint | undefined;
   for (const candidate of candidates(name, conf.search, conf.ndots)) {
     try {
-      const { found, server } = await nameServers.query(candidate, addressesOf, signal);
+      const { found, server } = await nameServers.query(
+        candidate,
+        (resolver, each) => addressesOf(resolver, each, version),
+        signal,
+      );
       if (found.length > 0) return { status: 'SUCCESS', addresses: found };
       lastServer = server;
     } catch (error) {
@@ -178,7 +209,7 @@ async function queryDns(name: string, conf: ResolvConf, signal: LightAbortSignal
     }
   }
   return failure === undefined
-    ? { status: 'NOTFOUND', error: notFound(name, lastServer) }
+    ? { status: 'NOTFOUND', error: notFound(name, version, lastServer) }
     : { status: 'TRYAGAIN', error: failure };
 }
 
@@ -202,13 +233,17 @@ const otherFamilyMs = 500;
  * Queries the IPv4 and IPv6 addresses of a name. One successful query is enough, because some name servers
  * never answer AAAA queries, or answer them with an error.
  */
-async function addressesOf(resolver: dns.promises.Resolver, name: string): Promise<readonly Address[]> {
+async function addressesOf(
+  resolver: dns.promises.Resolver,
+  name: string,
+  version: IpVersion | undefined,
+): Promise<readonly Address[]> {
   const found: Address[] = [];
   const query = async (family: 4 | 6) => {
     const texts = await (family === 4 ? resolver.resolve4(name) : resolver.resolve6(name));
     found.push(...texts.map((address) => ({ address, family })));
   };
-  const queries = [query(4), query(6)];
+  const queries = version === undefined ? [query(4), query(6)] : [query(version)];
   const settled = Promise.allSettled(queries);
   await Promise.any(queries).then(
     () => orNullAfter(clock, otherFamilyMs, settled),

@@ -4,7 +4,7 @@
  */
 
 import type dns from 'node:dns';
-import { isIPv6 } from 'node:net';
+import { isIP, isIPv6 } from 'node:net';
 import { formatAddress } from '../../../proto/parse/address.ts';
 import { NetworkError, type Resolver } from '../../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
@@ -23,17 +23,23 @@ import { cachedFile, parseResolvConf } from './resolver-files.ts';
 export function hostResolver(resolvConfPath = '/etc/resolv.conf', lookup: Lookup = hostLookup()): Resolver {
   const resolvConf = cachedFile(resolvConfPath, parseResolvConf);
   return {
-    async resolve(name, type, { server, ...limits }) {
+    async resolve(name, type, { server, ipVersion, ...limits }) {
       const timedOut = () => new NetworkError('ETIMEDOUT', `lookup ${name}: i/o timeout`);
       const work = async (signal: LightAbortSignal) => {
         const conf = await resolvConf();
         const servers =
           server === null
-            ? conf.servers
-            : (await lookup(server.host, signal, server.port)).map(({ address }) => ({
+            ? conf.servers.filter(({ host }) => ipVersion === undefined || isIP(host) === ipVersion)
+            : (await lookup(server.host, signal, server.port, ipVersion)).map(({ address }) => ({
                 host: address,
                 port: server.port,
               }));
+        if (servers.length === 0)
+          throw new NetworkError(
+            'EAFNOSUPPORT',
+            `this host has no name server with an IPv${ipVersion} address: set dns_server`,
+            true,
+          );
         const nameServers = new NameServers(servers, conf.timeoutMs);
         const query = async (resolver: dns.promises.Resolver) =>
           ((await resolver.resolve(name, type)) as readonly DnsRecord[]).map(toText);

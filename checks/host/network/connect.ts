@@ -84,17 +84,17 @@ export function peerCertificateOf(socket: tls.TLSSocket): tls.DetailedPeerCertif
   );
 }
 
-/** Longest time to wait for a server to close its side of a TLS connection. */
+/** Longest time to wait for a server to close its side of a connection. */
 const closeWaitMs = 500;
 
 /**
- * Sends `lastText`, if any, closes the TLS connection, and waits briefly for the server to close it too.
+ * Sends `lastText`, if any, closes the connection, and waits briefly for the server to close it too.
  * Never rejects. Destroying the socket instead would make the server log an error: in TLS 1.3 the client's
  * last handshake message is not sent yet at `secureConnect`, and data that the server sends afterwards would
  * be answered with a reset.
  */
-export function closeTls(
-  socket: tls.TLSSocket,
+export function closeCleanly(
+  socket: net.Socket,
   lastText: string | undefined,
   signal: LightAbortSignal,
 ): Promise<void> {

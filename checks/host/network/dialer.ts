@@ -1,4 +1,4 @@
-/** Connections of checks that only test whether a port accepts them: TCP, TLS, UDP. */
+/** Connections of checks that speak no protocol of their own: TCP, TLS, UDP. */
 
 import dgram from 'node:dgram';
 import type net from 'node:net';
@@ -8,17 +8,19 @@ import {
   type Dialer,
   type DialRequest,
   NetworkError,
+  type NextPiece,
 } from '../../../proto/runtime/check-host.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import type { TlsSettings } from '../../../proto/schema/definitions.ts';
-import type { Address, Lookup } from '../dns/lookup.ts';
+import { type Address, type Lookup, pinned } from '../dns/lookup.ts';
 import { certificateOf, earlierOf } from './certificates.ts';
-import { closeTls, connectTcp, nextAddressMs, startTls } from './connect.ts';
+import { closeCleanly, connectTcp, nextAddressMs, startTls } from './connect.ts';
 import { exchangeWith } from './datagrams.ts';
 import { withinDeadline } from './deadline.ts';
 import { firstSuccess } from './first-success.ts';
 import { answerMysql } from './mysql-greeting.ts';
 import { isCertificateError, networkError, timeoutError } from './network-error.ts';
+import { chunksOf } from './socket-chunks.ts';
 import { quitCommands, requestTls } from './starttls.ts';
 import type { KeyKind } from './tls-context.ts';
 import { tlsOptions } from './tls-options.ts';
@@ -38,15 +40,45 @@ export function hostDialer(lookup: Lookup): Dialer {
           socket.destroy();
         }
       }),
-    udp: (request) => dial(request, 'udp', (signal) => sendEmptyDatagram(request, lookup, signal)),
+    talk: (request, read) =>
+      dial(request, 'tcp', async (signal) => {
+        const socket = await connect(request, lookup, signal);
+        try {
+          const next = chunksOf(socket, signal);
+          if (request.send !== undefined) socket.write(request.send);
+          await read(
+            request.send === undefined && request.tls === null ? answeringMysql(socket, next, signal) : next,
+          );
+        } finally {
+          await closeCleanly(socket, undefined, signal);
+        }
+      }),
+    udp: (request) => dial(request, 'udp', (signal) => sendDatagram(request, lookup, signal)),
     exchangeDatagrams: (request, exchange) =>
       dial(request, 'udp', async (signal) => {
         const { host, port } = request.target;
-        const attempts = (await lookup(host, signal, port)).map(
+        const attempts = (await lookup(host, signal, port, request.ipVersion)).map(
           (address) => (stop: LightAbortSignal) => exchangeWith(address, port, exchange, stop),
         );
         return firstSuccess(attempts, nextAddressMs, signal);
       }),
+  };
+}
+
+const mysqlLoginMs = 2_000;
+
+/** If the first piece is the greeting of MySQL, answers it so that MySQL does not block this host, and ends there. */
+function answeringMysql(
+  socket: net.Socket,
+  next: () => Promise<Buffer | null>,
+  signal: LightAbortSignal,
+): NextPiece {
+  let isMysql: boolean | undefined;
+  return async () => {
+    const piece = isMysql ? null : await next();
+    // `answerMysql` rejects if the greeting is an error, which the caller reads in the piece itself.
+    if (piece !== null) isMysql ??= await answerMysql(socket, mysqlLoginMs, signal, piece).catch(() => true);
+    return piece;
   };
 }
 
@@ -81,7 +113,7 @@ async function testTls(
       const isRsa = socket.getPeerCertificate()?.modulus !== undefined;
       return { certificate: await certificateOf(socket, request.tls, signal), isRsa };
     } finally {
-      await closeTls(socket, request.starttls && quitCommands[request.starttls], signal);
+      await closeCleanly(socket, request.starttls && quitCommands[request.starttls], signal);
     }
   };
   const { certificate, isRsa } = await handshake();
@@ -103,29 +135,31 @@ async function testTls(
  * the handshake, and `preferred` is the kind of key to ask for first.
  */
 export async function connect(
-  { target, tls, starttls }: Pick<DialRequest, 'target' | 'tls' | 'starttls'>,
+  { target, tls, starttls, ipVersion }: Pick<DialRequest, 'target' | 'tls' | 'starttls' | 'ipVersion'>,
   lookup: Lookup,
   signal: LightAbortSignal,
   alpn: readonly string[] = [],
   preferred?: KeyKind,
 ): Promise<net.Socket> {
   const options = tls === null ? null : await tlsOptions(tls, target.host, signal, preferred);
-  const socket = await connectTcp(target, lookup, signal);
+  const socket = await connectTcp(target, pinned(lookup, ipVersion), signal);
   if (starttls !== undefined) await requestTls(socket, starttls, signal);
   return options === null ? socket : startTls(socket, { ...options, ALPNProtocols: [...alpn] }, signal);
 }
 
 /**
- * Sends an empty UDP datagram to the target. Returns true if the target responds, and false if neither a
+ * Sends a UDP datagram to the target. Returns true if the target responds, and false if neither a
  * response nor an error arrives before the timeout.
  */
-async function sendEmptyDatagram(
-  { target }: UdpRequest,
+async function sendDatagram(
+  { target, ipVersion, send = '' }: UdpRequest & { readonly send?: string | undefined },
   lookup: Lookup,
   signal: LightAbortSignal,
 ): Promise<boolean> {
-  const addresses = await lookup(target.host, signal, target.port);
-  const attempts = addresses.map((address) => (stop: LightAbortSignal) => sendTo(address, target.port, stop));
+  const addresses = await lookup(target.host, signal, target.port, ipVersion);
+  const attempts = addresses.map(
+    (address) => (stop: LightAbortSignal) => sendTo(address, target.port, send, stop),
+  );
   try {
     return await firstSuccess(attempts, nextAddressMs, signal);
   } catch (error) {
@@ -138,7 +172,12 @@ async function sendEmptyDatagram(
  * Resolves when a response has arrived. ICMP "port unreachable" is reported as ECONNREFUSED on a connected
  * socket.
  */
-function sendTo({ address, family }: Address, port: number, signal: LightAbortSignal): Promise<true> {
+function sendTo(
+  { address, family }: Address,
+  port: number,
+  text: string,
+  signal: LightAbortSignal,
+): Promise<true> {
   return new Promise((resolve, reject) => {
     const socket = dgram.createSocket(family === 6 ? 'udp6' : 'udp4');
     const finish = (settle: () => void) => {
@@ -151,7 +190,7 @@ function sendTo({ address, family }: Address, port: number, signal: LightAbortSi
     const onAbort = () => finish(() => reject(signal.reason));
     socket.once('error', (error) => finish(() => reject(error)));
     socket.once('message', () => finish(() => resolve(true)));
-    socket.once('connect', () => socket.send(new Uint8Array()));
+    socket.once('connect', () => socket.send(text, (error) => error && socket.emit('error', error)));
     signal.addEventListener('abort', onAbort, { once: true });
     socket.connect(port, address);
   });

@@ -16,7 +16,7 @@ import {
 import { basicAuthorization, proxyHeaders } from '../../../proto/runtime/network/http-tunnel.ts';
 import type { LightAbortSignal } from '../../../proto/runtime/tasks/light-abort.ts';
 import { afterPoll } from '../after-poll.ts';
-import type { Lookup } from '../dns/lookup.ts';
+import { type Lookup, pinned } from '../dns/lookup.ts';
 import { lookupAt } from '../dns/lookup-at.ts';
 import { certificateOf, earlierOf, ownCertificateOf } from './certificates.ts';
 import { connectUnix } from './connect.ts';
@@ -177,7 +177,10 @@ function connect(
 ): Promise<Socket> {
   if (request.socketPath !== undefined) return connectUnix(request.socketPath, signal);
   const { tls, nameServer, timeoutMs, onPhase } = request;
-  const lookup = nameServer === undefined ? ofHost : lookupAt(nameServer, ofHost, timeoutMs);
+  const lookup = pinned(
+    nameServer === undefined ? ofHost : lookupAt(nameServer, ofHost, timeoutMs),
+    request.ipVersion,
+  );
   return connectToUrl(url, { proxy, tls, protocols: ['h2', 'http/1.1'], lookup, signal, onPhase });
 }
 

@@ -25,12 +25,14 @@ const hostWithoutAccount = 1130;
 
 /**
  * Waits up to `waitMs` for a greeting, and returns whether it is that of MySQL. Rejects if it is an error, such
- * as "Too many connections". Sends nothing to other servers.
+ * as "Too many connections". Sends nothing to other servers. `received` is the first chunk, if the caller
+ * has read it.
  */
 export async function answerMysql(
   socket: Socket,
   waitMs: number,
   signal: LightAbortSignal,
+  received?: Buffer,
 ): Promise<boolean> {
   let greeting: Buffer | undefined;
   const exchange = async (stop: LightAbortSignal) => {
@@ -38,7 +40,7 @@ export async function answerMysql(
     const send = (after: Buffer, payload: Buffer) =>
       socket.write(Buffer.concat([Buffer.of(payload.length, 0, 0, after[3]! + 1), payload]));
     // The servers write each packet at once.
-    const first = await next();
+    const first = received ?? (await next());
     if (first === null || first.length < 8 || first.readUInt32LE() !== first.length - headerBytes) return;
     if (first[headerBytes] !== protocolVersion && first[headerBytes] !== error) return;
     greeting = first;
