@@ -1,7 +1,7 @@
 /**
- * The databases, mail servers and other programs that `rollcall discover` knows how to ask. Each script needs
+ * The databases, mail servers and other programs that `rollcall discover` knows how to ask. Each check needs
  * an answer of the program, because the kernel accepts connections for a frozen program too. None logs
- * in. Each prints "NAME answers" or the cause of its failure, because that becomes the text of a message.
+ * in. Each script prints "NAME answers" or the cause of its failure, because that becomes the text of a message.
  */
 import type { StarttlsProtocol } from '../../../proto/schema/definitions.ts';
 import type { Server } from './servers.ts';
@@ -22,6 +22,11 @@ export interface Program {
   readonly name: string;
   /** Matches the name of the process, followed by a space and its command line. */
   readonly process: RegExp;
+  /**
+   * The keys of a `tcp` check, which is tried before the scripts. Only for a program that neither logs nor counts
+   * such a connection by default. sshd, Postfix, Dovecot and vsftpd log each one.
+   */
+  readonly dialogue?: { readonly send?: string; readonly expect: string };
   /** The first that passes is proposed. */
   readonly scripts: readonly Script[];
   /** Matches the program of each script that checks this program, also of one that a person has written. */
@@ -79,7 +84,6 @@ const mysqlGreeting = (name: string, comment: string): Script => ({
   comments: [comment, queryAdvice, ofMysql(name.toLowerCase())],
 });
 const mysqlClients = /^(mariadb|mariadb-admin|mysql|mysqladmin|check_mysql)$/;
-const askVersion = String.raw`printf 'version\r\n' >&3 && head -n 1 <&3`;
 const greetAndQuit = String.raw`grep -m 1 '^... ' <&3 && printf 'QUIT\r\n' >&3`;
 /** A mail server logs each connection. */
 const ofMail = { interval: '2m' };
@@ -127,21 +131,29 @@ const programs: readonly Program[] = [
   ...['Redis', 'Valkey'].map((name) => ({
     name,
     process: new RegExp(`^${name.toLowerCase()}-(server|sentinel) `),
-    scripts: [address, '-s SOCKET'].flatMap((at) =>
-      [...new Set([name.toLowerCase(), 'redis', 'valkey'])].map((client) => ({
-        args: bash(name, `${client}-cli ${at} ping`, '$out =~ PONG|NOAUTH|NOPERM'),
-        comments: ['The request for a password counts as an answer.'],
-      })),
-    ),
+    dialogue: { send: 'PING\r\n', expect: '^.(PONG|NOAUTH|NOPERM)' },
+    scripts: [...new Set([name.toLowerCase(), 'redis', 'valkey'])].map((client) => ({
+      args: bash(name, `${client}-cli -s SOCKET ping`, '$out =~ PONG|NOAUTH|NOPERM'),
+      comments: ['The request for a password counts as an answer.'],
+    })),
     clients: /^(redis|valkey)-cli$/,
     defaultPort: 6379,
   })),
   {
     name: 'memcached',
     process: /^memcached /,
-    scripts: [{ args: dialog('memcached', 'memcached', askVersion, 'VERSION') }],
+    dialogue: { send: 'version\r\n', expect: '^VERSION' },
+    scripts: [],
     clients: /^memcached$/,
     defaultPort: 11_211,
+  },
+  {
+    name: 'Exim',
+    process: /^exim4? /,
+    dialogue: { expect: '^220' },
+    scripts: [],
+    clients: /^(check_)?smtp$/,
+    defaultPort: 25,
   },
   {
     name: 'Postfix',

@@ -1,5 +1,6 @@
 /** Proposes the checks of a program that is no web server: its own check, and those of its certificates. */
 import { formatAddress } from '../../../proto/parse/address.ts';
+import type { Endpoint } from '../../../proto/runtime/host.ts';
 import { proposeCertificates, type Served } from './certificates.ts';
 import { findPortCheck, findScript } from './existing-checks.ts';
 import type { Program, Script } from './known-programs.ts';
@@ -44,11 +45,14 @@ export function proposeListening({ existing, file, server, name, others }: Secti
 /** Proposes a check that needs an answer of the program, and returns its id if there is one. */
 async function proposeAnswer(section: Section, program: Program) {
   const { probes, existing, allowsScripts, file, server, name } = section;
-  const handshakes = existing.filter(({ spec }) => spec.type === 'tcp' && spec.tls);
-  const check = findScript(existing, program, server) ?? findPortCheck(handshakes, server);
+  const answered = existing.filter(({ spec }) => spec.type === 'tcp' && (spec.tls || spec.expect));
+  const check = findScript(existing, program, server) ?? findPortCheck(answered, server);
   if (check !== undefined) return file.covered(name, check);
-  if (!allowsScripts) file.note('It needs a script, but enable_local_script_checks is false.');
-  const candidates = new Map<CheckKeys, Script>();
+  const candidates = new Map<CheckKeys, Script | undefined>();
+  for (const address of program.dialogue ? plainAddressesOf(server) : [])
+    candidates.set({ tcp: formatAddress(address), ...program.dialogue }, undefined);
+  const lacksScripts = !allowsScripts && candidates.size === 0 && program.scripts.length > 0;
+  if (lacksScripts) file.note('It needs a script, but enable_local_script_checks is false.');
   for (const script of allowsScripts ? program.scripts : [])
     for (const values of placesOf(script, server)) {
       const keysOf = (line: string[]) => ({ args: line.map((arg) => values[arg] ?? arg), timeout: '10s' });
@@ -57,17 +61,21 @@ async function proposeAnswer(section: Section, program: Program) {
     }
   // A mail server may have only ports with TLS from the start.
   for (const address of addressesOf(server).filter(({ port }) => tlsPorts.includes(port)))
-    candidates.set({ tcp: formatAddress(address), ...handshakeKeys }, program.scripts[0]!);
+    candidates.set({ tcp: formatAddress(address), ...handshakeKeys }, program.scripts[0]);
   const { keys, firstFailure } = await firstPassing(probes, [...candidates.keys()]);
   if (keys !== undefined) return file.add({ ...candidates.get(keys), name, keys, rootOf: server });
   const why = server.delaysLogins ? 'each run is a failed login for connection_control' : 'no socket is safe';
-  return allowsScripts ? void file.note(`It cannot be asked: ${firstFailure || why}`) : undefined;
+  return lacksScripts ? undefined : void file.note(`It cannot be asked: ${firstFailure || why}`);
+}
+
+function plainAddressesOf(server: Server): Endpoint[] {
+  return addressesOf(server).filter(({ port }) => !tlsPorts.includes(port));
 }
 
 /** Returns the values for the script's command line, for each address or socket at which to try it. */
 function placesOf({ args, suits = () => true }: Script, server: Server): Record<string, string>[] {
-  const plain = addressesOf(server).filter(({ port }) => !tlsPorts.includes(port));
-  if (!args.includes('SOCKET')) return plain.map(({ host, port }) => ({ HOST: host, PORT: String(port) }));
+  if (!args.includes('SOCKET'))
+    return plainAddressesOf(server).map(({ host, port }) => ({ HOST: host, PORT: String(port) }));
   // The paths of a container may belong to another server on this host.
   const sockets = server.isInContainer ? [] : server.unixSockets;
   return sockets.filter((socket) => suits(socket, server)).map((SOCKET) => ({ SOCKET }));

@@ -28,10 +28,15 @@ export function formOf(kind: EditableKind, definition: Definition): Form {
   return [...forms.values(), ...addressForms].find(fits) ?? otherTarget;
 }
 
-function valueIn({ keys = [] }: Field, definition: Definition): unknown {
+function valueIn({ keys = [] }: Pick<Field, 'keys'>, definition: Definition): unknown {
   return keys
     .map((key) => key.split('.').reduce<unknown>((inner, part) => Object(inner)[part], definition))
     .find((found) => found !== undefined);
+}
+
+/** Whether the definition has the key that the field needs, if it needs one. */
+export function isInUse({ needs }: Field, definition: Definition): boolean {
+  return needs === undefined || valueIn({ keys: [needs] }, definition) !== undefined;
 }
 
 export function textOf(field: Field, definition: Definition): string {
@@ -59,13 +64,14 @@ export function keysWithoutField({ fields }: Form, definition: Definition): stri
 export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits): Definition {
   const definition = structuredClone(base);
   for (const field of fields) {
-    const { label, keys = [], needs, keyFor, parse = String, compound } = field;
-    const isUnused = needs !== undefined && !(needs in definition);
+    const { label, keys = [], keyFor, parse = String, compound } = field;
+    const isUnused = !isInUse(field, definition);
     const text = isUnused ? '' : edits[label]?.trim();
     // The text of a field may say less than the stored value, so an edit that was undone writes nothing.
-    if (text === undefined || (isUnused ? !(needs in base) : edits[label] === textOf(field, base))) continue;
+    if (text === undefined || (isUnused ? !isInUse(field, base) : edits[label] === textOf(field, base)))
+      continue;
     const stored = valueIn(field, base);
-    if (compound) {
+    if (compound && !isUnused) {
       setAt(definition, keys[0]!.split('.'), compound.join({ ...compound.split(stored), ...edits }, stored));
       continue;
     }

@@ -15,7 +15,7 @@ import { publishingPart } from '../publishing/fields.tsx';
 import { useStatusSettings } from '../publishing/requests.ts';
 import { navigate, nodeHref } from '../route.ts';
 import { CopyBox } from './copy.tsx';
-import { compoundMistakes, keysWithoutField, textOf, withEdits, withKnownGroup } from './draft.ts';
+import { compoundMistakes, isInUse, keysWithoutField, textOf, withEdits, withKnownGroup } from './draft.ts';
 import { FieldInput } from './field.tsx';
 import { type Definition, type Field, type Form, groupField, nameField, receiversField } from './forms.ts';
 import { listHref } from './links.tsx';
@@ -77,10 +77,10 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
   const draft = withEdits(shape, base, withKnownGroup(edits, base, groupNames));
   const keptKeys = stored ? keysWithoutField(shape, base) : [];
   const fields = shape.fields.filter(
-    ({ label, needs }) =>
-      (!needs || needs in draft) &&
-      !(stored && label === nameField.label) &&
-      (hasDefault || label !== defaultField.label),
+    (field) =>
+      isInUse(field, draft) &&
+      !(stored && field.label === nameField.label) &&
+      (hasDefault || field.label !== defaultField.label),
   );
 
   const advanced = fields.filter((field) => field.isAdvanced);

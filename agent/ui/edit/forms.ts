@@ -7,6 +7,7 @@ import type { ListedNode } from '../../../proto/schema/lists.ts';
 import { parseDuration } from '../../../proto/time/duration.ts';
 import { zoneError } from '../../../proto/time/zone-names.ts';
 import { authorization, type Compound, jsonAssertion, parentNodes } from './compounds.ts';
+import { portAnswer, portAnswerLabel } from './port-answer.ts';
 
 /** An entry of `targets` or `cron_jobs`, as in a file. */
 export type Definition = Record<string, unknown>;
@@ -32,7 +33,7 @@ export interface Field {
   readonly isAdvanced?: boolean;
   /** Its heading under "More settings". */
   readonly section?: string;
-  /** A key without which this field is neither shown nor stored. */
+  /** The path of a key without which this field is neither shown nor stored. */
   readonly needs?: string;
   /** Set if the text is a list of nodes, which are chosen among those that this accepts. */
   offers?(node: ListedNode): boolean;
@@ -284,6 +285,14 @@ const website: Form = {
   ],
 };
 
+const portAnswerField: Field = {
+  label: portAnswerLabel,
+  keys: ['checks.0.expect'],
+  hint: 'For a program that greets first, such as SSH-2.0 for SSH, or ^220 for mail. After ^, the text is a regular expression for the start of a line.',
+  placeholder: 'no answer needed',
+  compound: portAnswer,
+};
+
 const device: Form = {
   noun: 'device',
   kind: 'targets',
@@ -296,6 +305,7 @@ const device: Form = {
       isRequired: true,
       keyFor: (text) => (/^[^:]*:[^:]*$|\]:/.test(text) ? 'checks.0.tcp' : 'checks.0.icmp'),
     },
+    { ...portAnswerField, needs: 'checks.0.tcp' },
     title,
     groupField,
     interval,
@@ -362,6 +372,10 @@ export const addressForms = addressTypes
   .map(
     ({ type, label }): Form => ({
       ...otherTarget,
-      fields: [{ label, keys: [`checks.0.${type}`], isRequired: true }, ...otherTarget.fields],
+      fields: [
+        { label, keys: [`checks.0.${type}`], isRequired: true },
+        ...(type === 'udp' ? [portAnswerField] : []),
+        ...otherTarget.fields,
+      ],
     }),
   );

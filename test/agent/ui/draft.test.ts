@@ -218,3 +218,21 @@ test.each([
 ])('“%s” answers %j with %j', (label, text, mistake) => {
   expect(fieldAt(forms.get('website')!.fields, [label])!.mistakeOf!(text)).toBe(mistake);
 });
+
+test.each([
+  ['SSH-2.0', 'SSH-2\\.0'],
+  ['+OK (ready)', '\\+OK \\(ready\\)'],
+  ['^220 ', '^220'],
+  ['^\\+OK', '^\\+OK'],
+  ['/OK|PONG/', 'OK|PONG'],
+])('the answer %s of a port is stored as %s, and shown as it was typed', (typed, stored) => {
+  const form = forms.get('device')!;
+  const field = form.fields[1]!;
+  const target = withEdits(form, form.initial, { Address: 'mail:25', [field.label]: typed });
+  expect(target).toMatchObject(check({ tcp: 'mail:25', expect: stored }));
+  expect(textOf(field, target)).toBe(typed.trim());
+  // A ping has no answer to read.
+  expect(JSON.stringify(withEdits(form, target, { Address: 'mail', [field.label]: typed }))).not.toContain(
+    'expect',
+  );
+});

@@ -56,7 +56,7 @@ test('tcp with TLS is critical when the server does not speak TLS', async () => 
 });
 
 test('udp: a response and no response are passing, a closed port is critical', async () => {
-  const checkType = udpCheck(dialer);
+  const checkType = udpCheck(dialer, hostClock());
   const echo = await udpServer((question) => question);
   const silent = await udpServer(null);
   const closed = await closedPort();
@@ -156,6 +156,13 @@ async function mysqlServer(...packets: string[]) {
   });
   return { tcp: `127.0.0.1:${await listening(server)}`, answers };
 }
+
+test('tcp: a check with expect finishes the login at MariaDB too', async () => {
+  const { tcp, answers } = await mysqlServer('\n5.5.5-10.11-MariaDB\0', '\xff\x15\x04Access denied');
+  const run = (text: string) => tcpCheck(dialer, hostClock()).run(spec({ tcp, expect: text }), context());
+  expect([(await run('MariaDB')).status, (await run('denied')).status]).toEqual(['passing', 'critical']);
+  expect(answers).toHaveLength(2);
+});
 
 test('tcp: each run finishes the login at MariaDB, on any port', async () => {
   const { tcp, answers } = await mysqlServer(

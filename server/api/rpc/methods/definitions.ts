@@ -6,6 +6,7 @@ import { tryParseJson } from '../../../../proto/parse/try-parse-json.ts';
 import { mapSliced } from '../../../../proto/runtime/slices/lists.ts';
 import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { ApiDefinitionSummary, EditableKind } from '../../../../proto/schema/api/definitions.ts';
+import { withAllowSilence } from '../../../../proto/schema/definitions/allow-silence.ts';
 import { definitionsRpc, type ShownDefinition } from '../../../../proto/schema/rpc/definitions.ts';
 import { entriesOfNode } from '../../../../proto/status-page/published-nodes.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
@@ -191,7 +192,7 @@ function shown(row: AppliedRow, request: MethodRequest): ShownDefinition {
   return {
     ...(protection && { protection }),
     summary: summaryOf(state, row),
-    source: sourceFor(editor, row.source),
+    source: sourceFor(editor, JSON.stringify(withAllowSilence(JSON.parse(row.source)))),
     ...(entriesOfNode(storedPage(state), row.name).length > 0 && { isPublished: true }),
     ...(run && { job: { secret: run.secret, schedule: parsed('cron_jobs', row).schedule } }),
   };

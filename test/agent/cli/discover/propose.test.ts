@@ -96,7 +96,6 @@ test.each([
   ['mariadbd', 'MariaDB', 'a.sock', 'c\0\0\0\n5.5.5-10', '\x17\0\0\0\xff\x10\x04Too many connections', ''],
   ['mysqld', 'MySQL', 'mysqlx.sock', '\x05\0\0\0\x0b\x08\x05\x1a\0', '', ''],
   ['postgres', 'PostgreSQL', '.s.PGSQL.5432', 'N', '', '\0\0\0\x08\x04\xd2\x16\x2f'],
-  ['memcached', 'memcached', '', 'VERSION 1.6.18\r\n', 'ERROR Too many open connections\r\n', 'version\r\n'],
   ['dovecot', 'Dovecot', '', '* OK Dovecot ready.\r\n', '* BYE Disconnected\r\n', ''],
 ])(
   'the script for %s logs in nowhere, and says that %s answers or why not',
@@ -123,6 +122,38 @@ test.each([
     expect(await run()).toMatchObject({ status: 'critical', output: expect.stringContaining('connect') });
   },
 );
+
+test.each([
+  ['exim4', 'exim', '220 mail ESMTP Exim\r\n', '421 Too many concurrent SMTP connections\r\n', ''],
+  [
+    'redis-server',
+    'redis',
+    '-NOAUTH Authentication required.\r\n',
+    '-LOADING Redis is loading\r\n',
+    'PING\r\n',
+  ],
+  ['memcached', 'memcached', 'VERSION 1.6.18\r\n', 'ERROR Too many open connections\r\n', 'version\r\n'],
+])('%s gets a tcp check with expect, which needs no script', async (process, id, good, bad, sent) => {
+  writeFileSync(`${folder}/agent.yaml`, 'enable_local_script_checks: false');
+  let [answer, received] = [good, ''];
+  const listener = createServer((socket) => {
+    socket.on('error', () => {}).on('data', (data) => (received = String(data)));
+    if (sent === '') socket.end(answer);
+    else socket.once('data', () => socket.end(answer));
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void listener.close());
+  await once(listener, 'listening');
+  const server = serverOf(process, (listener.address() as AddressInfo).port);
+  const { runAgain } = await discover([server], real);
+  expect(await runAgain(id)).toMatchObject({ status: 'passing' });
+  expect(received).toBe(sent);
+  expect((await discover([server], real)).ids).toEqual([]);
+  answer = bad;
+  expect(await runAgain(id)).toMatchObject({
+    status: 'critical',
+    output: expect.stringContaining(bad.trim()),
+  });
+});
 
 test('a probe that would count as a failed login is not proposed', async () => {
   const base = healthy();
@@ -162,5 +193,5 @@ test('a script counts as a check of the server that it asks, and of no other', a
 
 test('scripts stay off if the configuration forbids them', async () => {
   writeFileSync(`${folder}/agent.yaml`, 'enable_local_script_checks: false');
-  expect((await discover([serverOf('redis-server', 6379)], healthy())).ids).toEqual([]);
+  expect((await discover([serverOf('postgres', 5432)], healthy())).ids).toEqual([]);
 });

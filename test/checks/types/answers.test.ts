@@ -1,0 +1,169 @@
+/** `send`, `expect`, `ip_version` and the assertions with expressions, against real servers. */
+import type { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createServer } from 'node:tls';
+import { afterAll, expect, test } from 'vitest';
+import { matchesExpression } from '../../../checks/expression-matcher.ts';
+import { realCheckHost } from '../../../checks/host/real-check-host.ts';
+import { type CheckHost, checkTypes } from '../../../checks/types/index.ts';
+import { define } from '../fakes.ts';
+import {
+  certificate,
+  closedPort,
+  closeServers,
+  dnsServer,
+  httpServer,
+  listening,
+  tcpServer,
+  udpServer,
+} from '../host/servers.ts';
+import { context } from '../real-host.ts';
+
+const types = checkTypes(realCheckHost('answers') as CheckHost);
+afterAll(closeServers);
+
+async function run(keys: object, timeoutMs = 60_000) {
+  const { spec } = define({ interval: '10s', ...keys });
+  return (await types.load(spec.type)).run(spec, context({ timeoutMs }));
+}
+
+const at = async (port: Promise<number>) => `127.0.0.1:${await port}`;
+
+/** Sends the pieces as latin1, and then closes. */
+const inPieces = (pieces: readonly string[]) => async (socket: Socket) => {
+  socket
+    .on('error', () => {})
+    .setNoDelay()
+    .resume();
+  for (const piece of pieces) await sleep(10, socket.write(piece, 'latin1'));
+  socket.end();
+};
+
+test.each<[string, string[], string]>([
+  ['^220', ['220 mail\r\n'], 'the answer matches "^220"'],
+  ['^220', ['421 busy, 220 waiting\r\n'], 'the answer is "421 busy, 220 waiting\\r\\n", expected "^220"'],
+  ['^220 ', ['22', '0-mail\r\n22', '0 ready\r\n'], 'matches'],
+  ['\\A220', ['554 no\r\n220 ready\r\n'], 'the answer is'],
+  ['^\\+PONG$', ['+PONG\r', '\n'], 'matches'],
+  ['^\\+PONG\\r\\n', ['+PONG\r\n'], 'matches'],
+  ['^imok$', ['imok'], 'matches'],
+  ['^OK$', ['OK', ' not\r\n'], 'the answer is "OK not'],
+  ['grün', ['gr\xc3', '\xbcn'], 'matches'],
+  ['^\\xff\\xfd', ['\xff\xfd\x18'], 'matches'],
+  ['.*', [], 'the connection was closed without an answer'],
+  ['ok', ['\x1b[2J\xe2\x80\xae\n'], '"\\u001b[2J\\u202e\\n"'],
+  ['ok', ['a'.repeat(70_000), 'ok'], '…", expected "ok" in its first 64 KiB'],
+])('tcp: expect %s, case %#', async (pattern, pieces, text) => {
+  const result = await run({ tcp: await at(tcpServer(inPieces(pieces))), expect: pattern });
+  expect(result).toMatchObject({
+    status: text.includes('matches') ? 'passing' : 'critical',
+    output: expect.stringContaining(text),
+  });
+});
+
+test('tcp: the answer is read over TLS, from a server that keeps the connection', async () => {
+  const server = createServer(certificate('good'), (socket) =>
+    socket.on('data', () => socket.write('+PONG\r\n')),
+  );
+  const keys = { tcp: await at(listening(server)), tcp_use_tls: true, tls_skip_verify: true };
+  expect(await run({ ...keys, send: 'PING\r\n', expect: 'PONG' })).toMatchObject({ status: 'passing' });
+});
+
+test('tcp: silence and a closed port are critical', async () => {
+  expect(await run({ tcp: await at(tcpServer()), expect: '.' }, 200)).toMatchObject({
+    status: 'critical',
+    resultCause: { kind: 'no-answer' },
+  });
+  expect((await run({ tcp: await at(closedPort()), expect: '.' })).output).toContain('connection refused');
+});
+
+test('tcp: the output has no word of what was sent', async () => {
+  const tcp = await at(tcpServer(inPieces(["-ERR unknown command, with args 'tulip garden'\r\n"])));
+  const { output } = await run({ tcp, send: 'AUTH "tulip garden"\r\n', expect: 'OK' });
+  expect(output).toContain("with args '(hidden) (hidden)'");
+});
+
+test('udp: the answer has to match, and a lost request is repeated', async () => {
+  let count = 0;
+  const udp = await at(udpServer((question) => (++count === 1 ? null : Buffer.from(`pong ${question}`))));
+  expect(await run({ udp, send: 'tulip', expect: '^pong' }, 1_500)).toMatchObject({ status: 'passing' });
+  expect(await run({ udp, send: 'tulip', expect: '^ok' }, 500)).toMatchObject({
+    status: 'critical',
+    output: `UDP connect ${udp}: the answer is "pong (hidden)", expected "^ok"`,
+    resultCause: { kind: 'wrong-answer' },
+  });
+});
+
+test('udp: with expect, silence is critical whatever allow_silence says', async () => {
+  const udp = await at(udpServer(null));
+  expect(await run({ udp, expect: '.', allow_silence: true }, 200)).toMatchObject({ status: 'critical' });
+  expect((await run({ udp: await at(closedPort()), expect: '.' })).output).toContain('connection refused');
+});
+
+const page = async (body: string) =>
+  `http://${await at(httpServer((_, response) => void response.end(body)))}/`;
+const long = (end: string, length = 900_000) => `${'a'.repeat(length)}${end}`;
+
+test.each<[object, string, string]>([
+  [{ body_regex: 'orders=\\d+' }, 'orders=12', 'passing'],
+  [{ body_regex: ['orders', 'orders=\\d+'] }, 'orders=NaN', 'critical'],
+  [{ body_not_regex: 'orders=(NaN|null)' }, 'orders=NaN', 'critical'],
+  [{ body_not_regex: 'orders=(NaN|null)' }, 'orders=12', 'passing'],
+  [{ body_regex: '^(a+)+$' }, long('!'), 'critical'],
+  [{ body_not_regex: 'a+ error' }, long(' error'), 'critical'],
+  [{ body_not_regex: 'error' }, long('error', 1_100_000), 'warning'],
+])('http: %j, case %#', async (assert, body, status) => {
+  expect(await run({ http: await page(body), assert })).toMatchObject({ status });
+});
+
+test.each([
+  ['/', 'http://127.0.0.1:*/', 'passing'],
+  ['/old', '*/new', 'passing'],
+  ['/old', '/new$', 'passing'],
+  ['/private', '*/private', 'passing'],
+  ['/private', 'http://shop/*', 'critical'],
+  ['/old', '^https://', 'critical'],
+])('http: after %s, assert.url %s is %s', async (path, url, status) => {
+  const to: Record<string, string> = { '/old': '/new', '/private': '/login?next=http://shop/private' };
+  const server = httpServer((request, response) => {
+    const location = to[request.url!.split('?')[0]!];
+    response.writeHead(location ? 302 : 200, location ? { location } : {}).end();
+  });
+  const result = await run({ http: `http://${await at(server)}${path}`, cache_bust: true, assert: { url } });
+  expect(result.status).toBe(status);
+  expect(result.output).not.toContain('next=');
+});
+
+test('a match that takes too long ends at the timeout, and the next one works', async () => {
+  const text = Array.from({ length: 50_000 }, (_, n) => (n * 7_919).toString(2)).join('');
+  await expect(matchesExpression('1[01]{400}\\D', text, 1)).rejects.toMatchObject({ isLocal: true });
+  expect(await matchesExpression('1[01]{3}$|0$|1$', text, 60_000)).toBe(true);
+});
+
+test('ip_version keeps each type of check from the other version', async () => {
+  const web = await httpServer((_, response) => void response.end());
+  const [echo, names] = [await udpServer((question) => question), await dnsServer()];
+  const reachable = [
+    { http: `http://localhost:${web}/` },
+    { tcp: `localhost:${web}` },
+    { tcp: `localhost:${web}`, send: 'GET / HTTP/1.0\r\n\r\n', expect: ' 200 ' },
+    { udp: `localhost:${echo}`, send: 'hi', expect: 'hi' },
+    { udp: `localhost:${echo}`, allow_silence: true },
+    { dns: 'web.test', dns_server: `localhost:${names}` },
+  ];
+  for (const keys of reachable) {
+    const statuses = [
+      (await run({ ...keys, ip_version: 4 })).status,
+      (await run({ ...keys, ip_version: 6 })).status,
+    ];
+    expect(statuses, JSON.stringify(keys)).toEqual(['passing', 'critical']);
+  }
+  const closed = `localhost:${await closedPort()}`;
+  for (const keys of [
+    { tls: closed },
+    { grpc: closed },
+    { h2ping: closed },
+    { snmp: closed, snmp_community: 'c' },
+  ])
+    expect((await run({ ...keys, ip_version: 4 })).output, JSON.stringify(keys)).toContain('127.0.0.1');
+});
