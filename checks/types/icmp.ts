@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net';
 import type { Clock, Timer } from '../../proto/runtime/host.ts';
-import type { SpecOf } from '../../proto/schema/definitions.ts';
+import type { IpVersion, SpecOf } from '../../proto/schema/definitions.ts';
 import { hostLimits } from '../../proto/schema/host-limits.ts';
 import { networkError } from '../host/network/network-error.ts';
 import { textOf } from '../output-buffer.ts';
@@ -17,7 +17,6 @@ import {
   type RunContext,
   withCause,
 } from './check-type.ts';
-import type { CheckHost } from './index.ts';
 import { networkFailure } from './network-failure.ts';
 import { compareToThresholds, metric } from './thresholds.ts';
 
@@ -49,6 +48,13 @@ export type PingService = (
   onStart?: () => void,
 ) => Promise<PingOutcome | null>;
 
+/** Resolves a name as the network clients do. Rejects if it has no address, or none of that version. */
+export type AddressesOf = (
+  host: string,
+  limits: Pick<RunContext, 'timeoutMs' | 'signal'>,
+  version?: IpVersion,
+) => Promise<string[]>;
+
 /**
  * Whether the output of ping, or the error code of its start, says that this process may not ping. The start
  * fails with EPERM if the file of ping has a capability that the service lacks.
@@ -63,7 +69,7 @@ export function icmpCheck(
   sandbox: Sandbox,
   clock: Clock,
   service?: PingService,
-  addressesOf?: CheckHost['addressesOf'],
+  addressesOf?: AddressesOf,
 ): CheckType<SpecOf<'icmp'>> {
   return {
     async run(spec, context) {

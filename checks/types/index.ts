@@ -4,13 +4,13 @@ import type { Dialer, HostFacts, Http2Client, HttpClient, Resolver } from '../..
 import type { Clock } from '../../proto/runtime/host.ts';
 import { lazyImport } from '../../proto/runtime/lazy-import.ts';
 import { factsOf } from '../../proto/schema/check-type-table.ts';
-import type { CheckSpec, CheckTypeName, IpVersion, SpecOf } from '../../proto/schema/definitions.ts';
+import type { CheckSpec, CheckTypeName, SpecOf } from '../../proto/schema/definitions.ts';
 import type { KubernetesHost } from '../kubernetes/api.ts';
 import type { Sandbox } from '../script/sandbox.ts';
 import type { AliasSource } from './alias.ts';
-import type { CheckType, CheckTypes, RunContext } from './check-type.ts';
+import type { CheckType, CheckTypes } from './check-type.ts';
 import type { LeaderClock } from './clock.ts';
-import type { PingService } from './icmp.ts';
+import type { AddressesOf, PingService } from './icmp.ts';
 import { withoutLinux } from './needs-linux.ts';
 import { refusedCheck } from './refused.ts';
 import { withCauses } from './with-causes.ts';
@@ -33,12 +33,7 @@ export interface CheckHost extends KubernetesHost {
   readonly lacksLinux?: boolean;
   /** Default: none. */
   readonly pingService?: PingService;
-  /** Resolves a name as the network clients do. Rejects with a NetworkError. */
-  addressesOf?(
-    host: string,
-    limits: Pick<RunContext, 'timeoutMs' | 'signal'>,
-    version?: IpVersion,
-  ): Promise<string[]>;
+  readonly addressesOf?: AddressesOf;
   /** Whether the environment names a proxy for this URL. */
   hasProxyFor?(url: string): boolean;
   /** Returns network clients that only connect to the addresses that `filter` allows. */

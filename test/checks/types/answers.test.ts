@@ -158,12 +158,11 @@ test('ip_version keeps each type of check from the other version', async () => {
     ];
     expect(statuses, JSON.stringify(keys)).toEqual(['passing', 'critical']);
   }
-  const closed = `localhost:${await closedPort()}`;
-  for (const keys of [
-    { tls: closed },
-    { grpc: closed },
-    { h2ping: closed },
-    { snmp: closed, snmp_community: 'c' },
-  ])
-    expect((await run({ ...keys, ip_version: 4 })).output, JSON.stringify(keys)).toContain('127.0.0.1');
+  let contacts = 0;
+  const stream = `localhost:${await tcpServer((socket) => ++contacts && socket.destroy())}`;
+  const snmp = `localhost:${await udpServer((question) => (++contacts > 0 ? question : null))}`;
+  for (const keys of [{ tls: stream }, { grpc: stream }, { h2ping: stream }, { snmp, snmp_community: 'c' }]) {
+    await run({ ...keys, ip_version: 6 }, 1_000);
+    expect(contacts, JSON.stringify(keys)).toBe(0);
+  }
 });
