@@ -6,6 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, test } from 'vitest';
 import { kumaFixture } from '../../agent/config/kuma/fixtures.ts';
+import { closeServers, tcpServer } from '../../checks/host/servers.ts';
 import { read } from '../../docs/documents.ts';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
 import { HttpServer } from '../../http/server.ts';
@@ -37,6 +38,7 @@ async function startCluster(cluster: GuideCluster) {
     'https://healthchecks.io': `http://${site}`,
     'https://hooks.slack.com': `http://${site}`,
     'blog.example.com:443': site,
+    'mail.example.com:25': `127.0.0.1:${await tcpServer((socket) => socket.end('220 mail ESMTP\r\n'))}`,
     // Without `from`, only the server would check the stand-in, whose address is loopback.
     'name: blog\n    checks:': 'name: blog\n    from: {agents: 3}\n    checks:',
     'deb.debian.org': 'localhost',
@@ -126,6 +128,7 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
   let readOnlyPort: number;
   afterAll(async () => {
     website.close();
+    closeServers();
     await cluster.stop();
   });
 
@@ -175,6 +178,9 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
     'moving-from-healthchecks.md',
     'moving-from-serf.md',
   ])('%s works on a server', (name) => server.follow(guide(name)));
+
+  test('the probes of blackbox_exporter become targets', () =>
+    follow('moving-from-blackbox-exporter-and-monit.md', [server, 'From blackbox_exporter']));
 
   test('a database of Uptime Kuma is converted and applied', () => moveFromKuma(server));
 
