@@ -106,6 +106,7 @@ async function follow(
     if (!isOver()) await once(child, 'exit');
   } else {
     child.unref();
+    child.stdout!.destroy();
     await say('stopped watching; the attempt goes on in the background until the command ends or times out');
   }
 }

@@ -21,7 +21,7 @@ export function agentOf(check: string, options: RepairOptions, io: Io, signal: A
 }
 
 /** Returns a function that prints a line about the check, unless the line repeats the one before. */
-export function printerOf(check: string, io: Io): (text: string) => Promise<void> {
+export function printerOf(check: string, io: Pick<Io, 'print'>): (text: string) => Promise<void> {
   let printed = '';
   return async (text) => {
     if (text !== printed && text !== '') await io.print(`${stripControlChars(`${check}: ${text}`)}\n`);

@@ -18,9 +18,8 @@ const timerMsMax = 2 ** 31 - 1;
 
 const { check, argv, options, ownAddress, id, input } = (await json(process.stdin)) as Attempt;
 const io = processIo(ownAddress);
-const print = printerOf(check, io);
-// The terminal or pipe of `rollcall repair` may be gone.
-const say = (text: string) => print(text).catch(() => {});
+// Standard output leads to `rollcall repair`, which may be gone. Standard error is where that prints.
+const say = printerOf(check, { print: (text) => io.print(text).catch(() => io.printError(`${text}`)) });
 const ask = agentOf(check, options, io, new AbortController().signal);
 
 const service = serviceOf(argv);

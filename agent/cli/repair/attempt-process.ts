@@ -24,16 +24,19 @@ export interface AttemptProcess {
 }
 
 /** Rejects with the error of the system if the process cannot be started. */
-export async function startAttempt(attempt: Attempt, { env }: Io): Promise<AttemptProcess> {
+export async function startAttempt(attempt: Attempt, io: Io): Promise<AttemptProcess> {
+  const { env } = io;
   const isInUnit = Boolean(env.INVOCATION_ID);
   const scope = isInUnit ? await scopeCommand(attempt.check) : [];
   const [program, ...words] = [...scope, process.execPath, programFiles.repairAttempt];
   // With a session of its own, it gets neither Ctrl-C nor the hangup of the terminal.
-  const child = spawn(program!, words, { stdio: ['pipe', 'inherit', 'inherit'], env, detached: true });
+  const child = spawn(program!, words, { stdio: ['pipe', 'pipe', process.stdout.fd], env, detached: true });
   await once(child, 'spawn');
+  // The journal would list its own lines under its scope, and not under the unit of this process.
+  child.stdout!.setEncoding('utf8').on('data', (text: string) => io.print(text).catch(() => {}));
   // Not as an argument, which everybody could read, because the options may have a token.
   await new Promise<void>((resolve) =>
-    child.stdin.on('error', () => resolve()).end(JSON.stringify(attempt), resolve),
+    child.stdin!.on('error', () => resolve()).end(JSON.stringify(attempt), resolve),
   );
   return { child, isInOwnUnit: isInUnit && scope.length === 0 };
 }

@@ -15,7 +15,7 @@ import { exitStatusOf, requireProgram } from '../parent-shell.ts';
 /** Gives the command its input through a real pipe, with which `/dev/stdin` works. */
 const commandScript = `${requireProgram}; ${outliveSignals}; exec 9>&2 2>/dev/null; cat | (exec "$@" 2>&9 9>&-)`;
 /**
- * Copies the output to standard output and to descriptor 3. A service that still has the pipe would die at its
+ * Copies the output to where `rollcall repair` prints, and to descriptor 3. A service that still has the pipe would die at its
  * next write without a reader. So this goes on reading after both have closed, until the last writer has ended.
  */
 const relayScript = `trap '' PIPE; exec 4>&1; { tee /dev/fd/5 5>&1 >&4; cat >/dev/null; } 3>&- | cat >&3`;
@@ -46,7 +46,7 @@ export class RunningCommand {
   static async start(argv: readonly string[], input: object): Promise<RunningCommand> {
     const pipe = await createPipe();
     const relay = spawn('/bin/sh', ['-c', relayScript, 'output-relay'], {
-      stdio: [pipe?.reader ?? 'pipe', 'inherit', 'ignore', 'pipe'],
+      stdio: [pipe?.reader ?? 'pipe', process.stderr.fd, 'ignore', 'pipe'],
       env: helperEnv,
       cwd: '/',
       detached: true,
