@@ -110,6 +110,9 @@ export function combineProblems<Problem extends CountedProblem>(
     for (const cause of causes) cause.related.push(service);
     if (causes.length > 0) entries.delete(service);
   }
+  // The page takes the first of them for the cause of a service, so what depends on that service comes last.
+  for (const service of services.values())
+    entries.get(service)?.related.sort((a, b) => Number(a.Causes.length > 0) - Number(b.Causes.length > 0));
   return [...entries.values()];
 }
 

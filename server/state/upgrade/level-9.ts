@@ -10,6 +10,7 @@ import { siteOrMetaOf } from '../fsm/site-members.ts';
 import { acknowledgements } from './level-9-acknowledgements.ts';
 import { causes } from './level-9-causes.ts';
 import { choices } from './level-9-choices.ts';
+import { dependents } from './level-9-dependents.ts';
 import { pruned } from './level-9-pruned.ts';
 import { receipts } from './level-9-receipts.ts';
 import { secrets } from './level-9-secrets.ts';
@@ -18,7 +19,18 @@ import { uplink } from './level-9-uplink.ts';
 import { zones } from './level-9-zones.ts';
 import { type Step, was } from './step.ts';
 
-const parts = [acknowledgements, causes, choices, pruned, receipts, secrets, snapshots, uplink, zones];
+const parts = [
+  acknowledgements,
+  causes,
+  choices,
+  dependents,
+  pruned,
+  receipts,
+  secrets,
+  snapshots,
+  uplink,
+  zones,
+];
 
 export const level9: Step = {
   level: 9,

@@ -11,6 +11,7 @@ import { shownCheckName } from '../../../../proto/wording/plain-words.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
 import { causeFields } from '../cause-fields.ts';
 import { ruleOf } from '../former-rules.ts';
+import { causesAmongBlockers } from './dependent-blockers.ts';
 import { end, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';
 import { hasEnoughInstances, type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
@@ -122,7 +123,9 @@ function failService(
   summary: string,
 ): void {
   const down = firstOf(instances.down);
-  const blockers = [...new Set(down.flatMap(({ blockers }) => blockers))].slice(0, causesMax);
+  const causesOf = (instance: Instance) =>
+    ruleOf(change.state, causesAmongBlockers)(change.catalog, instance);
+  const blockers = [...new Set(down.flatMap(causesOf))].slice(0, causesMax);
   const onMissingHosts = instances.missing.slice(0, instances.missing.length - instances.removed);
   const stopped = onMissingHosts.filter(({ stoppedClusterMs }) => stoppedClusterMs !== undefined);
   const nodesWith = (all: readonly MissingInstance[]) =>
