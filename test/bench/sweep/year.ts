@@ -15,6 +15,7 @@ import {
   withBucket,
 } from '../../../server/state/fsm/availability/time-buckets.ts';
 import { captureState, encodeState, StateBuilder } from '../../../server/state/fsm/snapshot.ts';
+import { upgradeState } from '../../../server/state/upgrade/steps.ts';
 
 const weeks = 52;
 
@@ -44,7 +45,8 @@ export async function withYearOfUptime(archive: Buffer): Promise<Buffer> {
     },
     piece: (piece) => builder.addPiece(piece),
   });
-  const state = builder.finish();
+  // With the rules of its level, the state is written as the server of this snapshot reads it.
+  const state = upgradeState(builder.finish());
   const nowMs = state.recordTime!.nowRecordedMs;
   const sinceMs = nowMs - (weeks * 7 + 1) * dayMs;
   const time = { ...state.recordTime!, sinceRecordedMs: sinceMs, ownSinceRecordedMs: sinceMs };
