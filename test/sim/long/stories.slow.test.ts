@@ -47,6 +47,20 @@ test.each<[string, Partial<History>]>([
     },
   ],
   [
+    'a receiver with a long delay reads in a warning of a website that flaps and then keeps failing',
+    {
+      failures: [
+        [1_000, 21],
+        [1_036, 48],
+        [1_223, 34],
+        [1_284, 37],
+        [1_341, 130],
+      ].map(([fromS, forS]) => ({ thing: wiki, how: 'fails', fromS, toS: fromS + forS })),
+      teams: { ...teams, refusals: [{ receiver: 'ops', fromS: 1_200, toS: 4_000 }] },
+      programs: [{ name: 'boss', delayS: 420 }],
+    },
+  ],
+  [
     'a silenced website is replaced, and the new one fails',
     {
       failures: fails(wiki),

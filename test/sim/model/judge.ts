@@ -356,7 +356,9 @@ class Judge {
     const check = (rule: string, why: string | null) => {
       if (why !== null) this.#violate(rule, `${receiver} gets "${title}" (${kind}), ${why}`);
     };
-    const isNews = saysDown(told) && (before === undefined || !saysDown(before));
+    // A line in a warning is no message of a route.
+    const isNews =
+      saysDown(told) && (before === undefined || !saysDown(before) || before.title.startsWith('Waiting: '));
     if (kind === 'repeat' && isNews) check(rules.isTrue, `but was never told that ${name} is critical`);
     if (kind === 'flapping' && before === undefined && !this.#hasFailedOften(name))
       check(rules.told, 'as the first message, without three failures');

@@ -25,6 +25,7 @@ import {
 } from './content.ts';
 import { correctionMs, endWaitMs, isRemoteReturn } from './follow-up-times.ts';
 import { recentMs } from './mass-failure.ts';
+import { isOnlyNamed } from './named.ts';
 
 /**
  * Limits how long the `partly_resolved` notification is postponed while more nodes or checks of an incident
@@ -67,6 +68,8 @@ export function followUp(pass: Pass, receiver: ReceiverInput, indexed: IndexedIn
   // The end of a critical problem is told at once, whether the check is passing or a warning afterwards.
   if (incident.kind === 'single' && stateOf(incident.alerts[0]!) === 'improved')
     return correct(pass, indexed);
+  // Any other message would be the first one, which only a route may send, and only after its delay.
+  if (isOnlyNamed(incident)) return incident;
   const next = acknowledge(pass, receiver, indexed);
   if (next !== null) return next;
   const recovery = isLate ? resolvePartly(pass, indexed, 0) : null;
