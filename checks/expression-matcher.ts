@@ -11,9 +11,9 @@ import { NetworkError } from '../proto/runtime/check-host.ts';
 
 /**
  * Steps are the instructions of the expression times the characters of the text. Most take a few nanoseconds,
- * and the slowest about 50.
+ * and the slowest up to 300.
  */
-const ownStepsMax = 500_000;
+const ownStepsMax = 200_000;
 /** The thread needs over 10 MiB. It stays long enough for the next run of a check with a usual interval. */
 const threadIdleMs = 150_000;
 
