@@ -41,8 +41,8 @@ const bugs: readonly Mutant[] = [
     name: 'dependency-ignored',
     bug: 'problems are notified while their parent is down',
     file: 'server/state/fsm/causes/held-back.ts',
-    from: 'rootOf(state, start, { inputs, isIgnored, isPlanned })',
-    to: 'null',
+    from: 'rootOf(state, start, options)',
+    to: 'null as Root | null',
   },
   {
     name: 'recovery-silenced',
