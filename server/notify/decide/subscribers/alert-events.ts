@@ -66,8 +66,8 @@ export function additionTo(
   const listed = listedIn(pass, `alert ${incident.id}`, problem);
   if (listed === undefined || !canGrow(listed)) return null;
   if (pass.suppression(problem) !== null) return null;
-  const update = alertUpdate(pass, incident, false, heldKeys);
-  return update.subject!.Evidence.Affects?.length ? update : null;
+  const { Affects } = affectedBy(pass, problem, heldKeys, listed.Affects);
+  return Affects?.length ? alertUpdate(pass, incident, false, heldKeys) : null;
 }
 
 /** Returns the evidence of the open alert, unless the next update would open the alert anew. */
