@@ -16,7 +16,7 @@ test.each(schemas)('schema %# gives what a strict object of zod gives', async (s
   const checks = fc.dictionary(fc.constantFrom(...Object.keys(schema.shape), 'other'), values, {
     maxKeys: 4,
   });
-  const shown = ({ data, error }) => JSON.stringify([data, error?.issues]);
+  const shown = ({ data, error }: z.ZodSafeParseResult<unknown>) => JSON.stringify([data, error?.issues]);
   await fc.assert(
     fc.property(fc.oneof(checks, checks, values), (value) => {
       expect(shown(schema.safeParse(value))).toBe(shown(plain.safeParse(value)));

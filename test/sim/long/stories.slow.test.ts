@@ -55,7 +55,7 @@ test.each<[string, Partial<History>]>([
         [1_223, 34],
         [1_284, 37],
         [1_341, 130],
-      ].map(([fromS, forS]) => ({ thing: wiki, how: 'fails', fromS, toS: fromS + forS })),
+      ].map(([fromS = 0, forS = 0]) => ({ thing: wiki, how: 'fails', fromS, toS: fromS + forS })),
       teams: { ...teams, refusals: [{ receiver: 'ops', fromS: 1_200, toS: 4_000 }] },
       programs: [{ name: 'boss', delayS: 420 }],
     },

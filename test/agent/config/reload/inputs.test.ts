@@ -7,7 +7,7 @@ import { configLoaderOf } from '../../../../agent/config/load-in-child.ts';
 async function started(checkKeys = '') {
   const home = mkdtempSync(join(tmpdir(), 'rollcall-inputs-'));
   onTestFinished(() => rmSync(home, { recursive: true }));
-  const write = (path, text) => writeFileSync(join(home, path), text);
+  const write = (path: string, text: string) => writeFileSync(join(home, path), text);
   mkdirSync(join(home, 'config'));
   write('secret', 'one');
   const checks = `checks: [{id: a, interval: 1m, http: "http://a/\${file:${home}/secret}"${checkKeys}}]`;
