@@ -49,7 +49,10 @@ async function startCluster(cluster: GuideCluster) {
     '/opt/uptime-kuma/data/': '',
     SESSION_ID: '00000000-0000-4000-8000-000000000000',
   });
-  const web = await cluster.enroll('web-1', 'client', { "'JOB_URL'": '"$(cat job.url)"' });
+  const web = await cluster.enroll('web-1', 'client', {
+    "'JOB_URL'": '"$(cat job.url)"',
+    '/usr/lib/rollcall/examples/logs/': '',
+  });
   return { server, web, readOnlyPort };
 }
 
@@ -95,6 +98,16 @@ async function runNightlyJob(server: EnrolledWalkthrough, web: EnrolledWalkthrou
     [server, 'Find the holder and take its lock'],
   );
   expect(web.host.read('runs')).toBe('run');
+}
+
+async function alertOnLogLine(web: EnrolledWalkthrough): Promise<void> {
+  web.save('check-log', web.localized(read('examples/logs/check-log')));
+  web.save(web.localized('/var/log/shop.log'), 'FATAL: before the first run\n');
+  await web.follow(guide('alert-on-a-log-line.md'));
+  await web.run('mv /var/log/shop.log /var/log/shop.log.1; touch /var/log/shop.log');
+  await web.systemctl('restart');
+  expect(await web.host.runInProcess('check', 'run', 'shop-log')).toMatch(/critical.*FATAL: this is a test/s);
+  await web.run('rm /etc/rollcall.d/logs.yaml; sudo rollcall reload');
 }
 
 /** Keeps a website, a push monitor and Slack, so that no request leaves this machine. */
@@ -160,6 +173,8 @@ describeWithPeers('guides to checks', ['curl', 'jq', 'check_disk'], () => {
 
   test('an application reports its own health', () =>
     server.follow(guide('report-health-from-an-application.md')));
+
+  test('a line in a log raises an alert that outlasts a restart', () => alertOnLogLine(web));
 
   test('the nightly job runs once', () => runNightlyJob(server, web));
 
