@@ -368,6 +368,17 @@ export const actions: readonly PageAction[] = [
     result: 'Acknowledged by Ada: <b>on it</b>',
   },
   {
+    name: "add a comment to a colleague's acknowledgement",
+    source: 'parts/acknowledge.tsx',
+    prepare: both(failure, ack('Cy')),
+    path: '/nodes/ID',
+    opener: 'Comment …',
+    fields: { Comment: 'I have a spare one' },
+    button: 'Save the comment',
+    effects: having('/v1/lists/problems?node=ID', '{"By":"Cy"},{"By":"Ada","Comment":"I have a spare one"}'),
+    result: 'Acknowledged by Ada: I have a spare one',
+  },
+  {
     name: 'release',
     source: 'parts/acknowledge.tsx',
     prepare: both(failure, ack('Cy')),
@@ -375,6 +386,7 @@ export const actions: readonly PageAction[] = [
     opener: 'Release …',
     button: 'Release',
     effects: events('incident.released'),
+    result: 'That has ended the acknowledgement by Cy.',
     meanwhile: ack('Ben'),
   },
   {

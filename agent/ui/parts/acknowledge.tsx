@@ -168,20 +168,25 @@ function Form({ texts, entries, released, count, load }: FormProps) {
       `Acknowledge all ${count}`,
     release: 'Release',
   };
-  const run = (kind: Action) => {
+  const acknowledge = async () => {
+    // The servers say who was first to acknowledge, so a tap waits for a read only if the page may be old.
+    if (isStale.peek()) await action.requireSeen();
+    await acknowledgeAll(await load(), count > 0, comment);
+    // After a failure, the form stays open with its text for a second try.
+    return () => {
+      setAsking(null);
+      form.reset();
+    };
+  };
+  const release = async () => {
+    await action.requireSeen();
+    return releaseAll(await load());
+  };
+  const save = async () => {
     if (action.busyText !== '') throw refusal('Not saved yet: try again in a moment.');
-    if (kind === 'release') setAsking(null);
-    return action.run(async () => {
-      // The servers say who was first to acknowledge, so a tap waits for a read only if the page may be old.
-      if (kind === 'release' || isStale.peek()) await action.requireSeen();
-      if (kind === 'release') return releaseAll(await load());
-      await acknowledgeAll(await load(), count > 0, comment);
-      // After a failure, the form stays open with its text for a second try.
-      return () => {
-        setAsking(null);
-        form.reset();
-      };
-    });
+    if (asking === 'ack') return acknowledge();
+    setAsking(null);
+    void action.run(release);
   };
   // A release always asks first, because it pages the others again.
   const opener = (kind: Action, label: string) => (
@@ -215,7 +220,7 @@ function Form({ texts, entries, released, count, load }: FormProps) {
         <button
           type="button"
           aria-disabled={action.busyText !== ''}
-          onClick={() => action.busyText || run('ack')}
+          onClick={() => (asking === 'ack' ? form.submit(save) : action.run(acknowledge))}
         >
           {labels.ack}
         </button>
@@ -237,7 +242,7 @@ function Form({ texts, entries, released, count, load }: FormProps) {
             {asking === 'ack' && form.input(commentField)}
           </>,
           labels[asking],
-          async () => void run(asking),
+          save,
         )}
       <ActionOutput action={action} />
     </div>
