@@ -11,6 +11,8 @@ import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
 import type { Problem } from '../../../proto/schema/rpc/problems.ts';
 import { commandLevels } from '../../../proto/version.ts';
+import type { MethodRequest } from '../../../server/api/rpc/method.ts';
+import { earlierPerson, targetOfLink } from '../../../server/api/rpc/methods/ack-link.ts';
 import type { LeaderContext } from '../../../server/leader/context.ts';
 import type { CursorLeases } from '../../../server/leader/cursor-leases.ts';
 import { expireMaintenance } from '../../../server/leader/expire-maintenance.ts';
@@ -24,6 +26,7 @@ import { holdingRootOf, plannedOfFailure } from '../../../server/state/fsm/cause
 import type { CommandBody } from '../../../server/state/fsm/command.ts';
 import type { StateRecord } from '../../../server/state/fsm/core-state.ts';
 import { Fsm } from '../../../server/state/fsm/fsm.ts';
+import { incidentAlerts } from '../../../server/state/fsm/problems/acknowledgements.ts';
 import { isRestored } from '../../../server/state/fsm/restore-snapshot.ts';
 import { namedOf } from '../../../server/state/fsm/silences/planned-suppression.ts';
 import { stateOf, viewState } from '../../../server/state/fsm/snapshot.ts';
@@ -39,6 +42,7 @@ import { VirtualClock, wallStartMs } from '../machine/clock.ts';
 import {
   type Action,
   type Failure,
+  guestOf,
   type History,
   nameOf,
   type Observed,
@@ -48,7 +52,7 @@ import {
   replacedAfterS,
   type Told,
 } from '../model/history.ts';
-import { dayS } from '../model/truth.ts';
+import { dayS, Truth } from '../model/truth.ts';
 import { steadyHost, type Thing } from '../pairs/fleet.ts';
 import { checkIdOf, dependsOn } from '../pairs/play.ts';
 
@@ -60,6 +64,8 @@ const attentiveS = 80;
 const jumpSMax = 1_800;
 /** After a jump, the tasks run for a round of probes and a round of warnings. */
 const roundS = 3;
+/** The stored state must not name a removed receiver after this time. */
+const forgottenWithinS = 590;
 
 type Subject = Record<'node' | 'check' | 'service', string> & { readonly offset?: number };
 type Step = readonly [atS: number, take: () => void];
@@ -118,6 +124,9 @@ export class LongPlay {
   readonly #fleet = new Fleet(this.#harness);
   readonly #told: Told[] = [];
   readonly #refusals: Refusals;
+  /** By receiver and thing, the link of the newest message; '' if that message was also about something else. */
+  readonly #links = new Map<string, string>();
+  readonly #clicks = new Set<Action>();
   #restoredS = -Infinity;
   #config: NotifyConfig;
   #term = new AbortController();
@@ -126,7 +135,7 @@ export class LongPlay {
 
   constructor(history: History) {
     this.#history = history;
-    this.#config = configOf(history, 'ops');
+    this.#config = configOf(history, 0);
     this.#refusals = new Refusals(history);
     this.#things = history.fleet.groups.flat();
   }
@@ -150,6 +159,7 @@ export class LongPlay {
       ...teams!.refusals.flatMap(({ fromS, toS }) => [fromS, toS].map((atS) => [atS, () => {}] as const)),
       ...failures.flatMap((failure) => this.#laterSteps(failure)),
       ...actions.flatMap((action) => this.#deploymentSteps(action)),
+      ...actions.flatMap((action) => this.#removalSteps(action)),
       // The weekends begin on time.
       ...Array.from(
         { length: (endS / dayS + 5) / 7 },
@@ -191,7 +201,7 @@ export class LongPlay {
     });
     const told = [...this.#told];
     await this.#restore(backup);
-    return { told, recorded, ...this.#refusals };
+    return { told, recorded, clicks: this.#clicks, ...this.#refusals };
   }
 
   /** The replacement of a retired host, the runs of a crash loop, and the services that need some time after a reboot. */
@@ -228,6 +238,22 @@ export class LongPlay {
       ...replace,
       [atS + 55, () => this.#deregister({ ...thing, name })],
     ];
+  }
+
+  /** No program refuses messages, so nothing waits for one that is removed. */
+  #removalSteps(action: Action): Step[] {
+    if (action.what !== 'is removed') return [];
+    const search = () => {
+      // An acknowledgement is kept like any other, until newer ones push it out.
+      const left = viewState(this.#state).records.find(
+        ([kind, row]) =>
+          kind !== 'acknowledgement' && new RegExp(`["/]${action.receiver}["/]`).test(JSON.stringify(row)),
+      );
+      if (left === undefined) return;
+      const text = `at ${Math.round(this.#nowS)} s, ${action.receiver} is still in ${JSON.stringify(left)}`;
+      this.violations.add('a removed receiver leaves nothing behind', text);
+    };
+    return [[action.atS + forgottenWithinS, search]];
   }
 
   #startInstance({ node, name }: Thing): void {
@@ -382,6 +408,7 @@ export class LongPlay {
 
   #register(): void {
     this.#write({ kind: 'level.raise', level: commandLevels.supported });
+    this.#write({ kind: 'notify.linkKey', key: 'key' });
     this.#fleet.addHost(steadyHost);
     for (const host of this.#things)
       if (host.kind === 'host') this.#fleet.addHost(host.name, { address: this.#ipOf(host) });
@@ -498,12 +525,14 @@ export class LongPlay {
       this.#write(
         acknowledge({ node: thing.node, check: thing.kind === 'website' ? 'port' : checkIdOf(thing) }),
       );
+    } else if (action.what === 'is acknowledged by link') {
+      if (this.#click(action.receiver, action.thing)) this.#clicks.add(action);
     } else if (action.what === 'all clocks are set a week ahead') {
       const stepMs = 7 * dayS * 1_000;
       this.#clock.steppedMs += stepMs;
       this.#write({ kind: 'clock.step', stepMs });
-    } else if (action.what === 'the duty is handed over') {
-      this.#config = configOf(this.#history, action.to);
+    } else if (action.what === 'the duty is handed over' || 'receiver' in action) {
+      this.#config = configOf(this.#history, action.atS);
       this.#task.reload();
     } else if (action.what === 'the leader is killed') {
       this.#term.abort();
@@ -513,6 +542,24 @@ export class LongPlay {
       this.#harness.beginTerm();
       this.#lead();
     }
+  }
+
+  /** Does what the leader does for a link. Returns false if there is no link that still works. */
+  #click(receiver: string, { name }: Thing): boolean {
+    const link = this.#links.get(`${receiver} ${name}`);
+    if (!link || new Truth(this.#history, this.#nowS).isRemoved(receiver)) return false;
+    const { incident = '', signature = '' } = Object.fromEntries(new URL(link).searchParams);
+    const request = { consensus: this.#harness, context: { notify: { config: () => this.#config } } };
+    // The signature decides, and not the name of the receiver beside it.
+    const target = targetOfLink(request as unknown as MethodRequest, {
+      incident,
+      signature,
+      receiver: 'ops',
+    });
+    if (incidentAlerts(this.#state, incident, target.receiver)?.length !== 1) return false;
+    const body = { ...target, by: guestOf(receiver) };
+    if (earlierPerson(this.#state, body) === null) this.#write({ kind: 'notify.acknowledge', ...body });
+    return true;
   }
 
   #lead(): void {
@@ -528,9 +575,10 @@ export class LongPlay {
       events: { logId: 'log-1', onAppend: onChange },
       notify: {
         config: () => this.#config,
-        makeReceiver: async ({ name }: { name: string }) => ({
+        makeReceiver: async ({ name, url }: { name: string; url: string }) => ({
           name,
-          send: async (each: Notification) => this.#receive(each),
+          send: async (each: Notification) =>
+            this.#receive(each, Number(new URL(url).searchParams.get('version'))),
         }),
       },
       state: () => this.#state,
@@ -554,7 +602,8 @@ export class LongPlay {
     void expireProblems(leader, signal);
   }
 
-  #receive({ receiver: name, kind, title, text, alerts: listed }: Notification): DeliveryResult {
+  #receive(notification: Notification, destination: number): DeliveryResult {
+    const { receiver: name, kind, title, text, alerts: listed, total, ackUrl } = notification;
     const receiver = addressOf(name);
     const refusal = this.#refusals.refuses(receiver, this.#nowS, listed);
     if (refusal)
@@ -566,10 +615,13 @@ export class LongPlay {
       const open = new Map(listed.map((alert) => [this.#nameOf(alert, title), alert.status]));
       this.#told.push({ ...noMessage, receiver, kind, title, text, open, atS: this.#nowS });
     }
+    for (const alert of kind === 'acknowledged' ? [] : listed)
+      this.#links.set(`${receiver} ${this.#nameOf(alert, title)}`, total === 1 ? ackUrl : '');
     // The warnings about the servers know their receivers only by name, so a renamed one misses their end.
     for (const alert of alerts.filter(({ check }) => name === receiver || !check.startsWith('_server')))
       this.#note(alert, {
         receiver,
+        destination,
         kind,
         status: alert.status,
         title,
@@ -612,14 +664,17 @@ export class LongPlay {
   }
 }
 
-/** Each hand-over also renames `pager`, which must change nothing for that receiver. */
-function configOf(history: History, onDuty: string): NotifyConfig {
+/** Returns the rules at `atS`. Each hand-over also renames `pager`, which must change nothing for that receiver. */
+function configOf(history: History, atS: number): NotifyConfig {
   const { getsRest, ofNobody } = history.teams!;
+  const truth = new Truth(history, atS);
+  const { onDuty } = truth;
+  const urlOf = (name: string) =>
+    `https://example.com/${name}?version=${truth.changesOf(name).filter(({ what }) => what === 'gets another destination').length}`;
   const chats = ['ops', 'relief', 'shop'].map((name) =>
-    chat(name, name === onDuty && getsRest ? {} : { default: name === onDuty }),
+    chat(name, { url: urlOf(name), ...(name === onDuty && getsRest ? {} : { default: name === onDuty }) }),
   );
-  const programs = history.programs!.filter(({ name }) => name !== 'subscriber');
-  if (programs.length === 0) return notifyConfigOf({ receivers: chats });
+  const programs = history.programs!.filter(({ name }) => name !== 'subscriber' && !truth.isRemoved(name));
   const receiverOf = (name: string) => (name === 'pager' ? `pager-${onDuty}` : name);
   const routeOf = ({ name, delayS, repeatS, groupS, node, isForWeekends, hearsEveryChange }: Program) => {
     const next = programs.find(({ escalatedFrom }) => escalatedFrom === name);
@@ -635,11 +690,12 @@ function configOf(history: History, onDuty: string): NotifyConfig {
     };
   };
   return notifyConfigOf({
+    page_url: 'https://rollcall.example.com',
     receivers: [
       ...chats,
       ...programs.map(({ name }) => ({
         ...webhook(receiverOf(name)),
-        url: `https://example.com/${name}`,
+        url: urlOf(name),
         default: false,
       })),
     ],

@@ -10,6 +10,7 @@ import {
 } from '../model/history.ts';
 import { dayS } from '../model/truth.ts';
 import { needs, steadyHost, type Thing, thing } from '../pairs/fleet.ts';
+import { withReceiverChanges } from './random-receivers.ts';
 
 type Span = { fromS: number; toS: number };
 
@@ -150,7 +151,7 @@ export function randomLongHistory(seed: number | string, days: number): History 
     if (!loop && thing.kind !== 'host' && backupS > 0 && !timesS.some(isBetween) && !isDisturbed)
       actions.push({ atS, what: 'the servers are restored', backupS });
   }
-  return {
+  const history = {
     ...{ fleet: { servers: 1, groups }, warnings: [], failures, quiets },
     actions: actions.sort((a, b) => a.atS - b.atS),
     teams: {
@@ -163,6 +164,7 @@ export function randomLongHistory(seed: number | string, days: number): History 
     isExact: true,
     endS: lastS + 3_600,
   };
+  return withReceiverChanges(history, seed);
 }
 
 function randomPrograms(random: SeededRandom): Program[] {

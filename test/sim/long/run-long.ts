@@ -18,6 +18,9 @@ export async function runLongSeed(seed: number | string, days: number) {
     counts: {
       failures: history.failures.length,
       'quiet times': history.quiets.length,
+      'acknowledgements of customers': observed.clicks?.size ?? 0,
+      'changes of receivers': history.actions.filter((each) => 'receiver' in each && !('thing' in each))
+        .length,
       'broken chats': observed.firstRefusedS.size,
       ...Object.fromEntries(
         [...Map.groupBy(observed.told, ({ kind }) => kind)].map(([kind, all]) => [kind, all.length]),

@@ -39,6 +39,10 @@ export type Action = {
   readonly atS: number;
 } /** A deployment replaces the instance of a service, and the new one fails for less than its start period. */ & (
   | { readonly what: 'is acknowledged' | 'is deployed' | 'is deployed with a canary'; readonly thing: Thing }
+  /** A customer follows the link in the newest message to `receiver` about the thing, if there is one. */
+  | { readonly what: 'is acknowledged by link'; readonly thing: Thing; readonly receiver: string }
+  /** A receiver is removed together with its route, and comes back with the same name and destination. */
+  | { readonly what: 'gets another destination' | 'is removed' | 'is added again'; readonly receiver: string }
   /** The chat `to` gets the default routes, in place of the chat that had them. At first, that is `ops`. */
   | { readonly what: 'the duty is handed over'; readonly to: string }
   /** The servers lose all that has happened since `backupS`. */
@@ -106,6 +110,8 @@ export interface Observed {
   /** In order. */
   readonly told: readonly Told[];
   readonly recorded: readonly Recorded[];
+  /** The actions `is acknowledged by link` that have found a link, and that rollcall has accepted. */
+  readonly clicks?: ReadonlySet<Action>;
   /** When the first message of a refusal was refused. */
   readonly firstRefusedS: ReadonlyMap<Refusal, number>;
   /** The same without the warnings about the servers, which are not queued. */
@@ -123,6 +129,8 @@ export interface Recorded {
 export interface Told {
   readonly atS: number;
   readonly receiver: string;
+  /** How often the receiver's destination had changed before it got the one to which the message went. */
+  readonly destination?: number;
   /** The name of a thing, `service NAME` for a whole service, `receiver NAME` for a broken chat, or `NODE/CHECK` for a built-in check. */
   readonly name: string;
   readonly kind: string;
@@ -185,19 +193,7 @@ export function describe(
     ),
     ...(teams?.getsRest ? [[0, 'the chat on duty gets what no route takes'] as const] : []),
     ...(teams?.ofNobody ? [[0, `a route sends ${teams.ofNobody.name} to nobody`] as const] : []),
-    ...actions.map(
-      (each) =>
-        [
-          each.atS,
-          'thing' in each
-            ? `${each.thing.name} ${each.what}`
-            : 'to' in each
-              ? `${each.what} to ${each.to}`
-              : 'backupS' in each
-                ? `${each.what} to ${each.backupS} s`
-                : each.what,
-        ] as const,
-    ),
+    ...actions.map((each) => [each.atS, textOf(each)] as const),
     ...told.map(
       ({ atS, receiver, name, kind, status, title }) =>
         [atS, `    ${receiver}: ${kind} ${name} ${status}: "${title}"`] as const,
@@ -207,6 +203,19 @@ export function describe(
     .sort(([a], [b]) => a - b)
     .map(([atS, text]) => `${atS.toFixed(1).padStart(7)}  ${text}`);
   return [`${fleet.servers} servers, ${things.join(', ')}`, ...timeline];
+}
+
+function textOf(action: Action): string {
+  if ('thing' in action)
+    return `${action.thing.name} ${action.what}${'receiver' in action ? ` of ${action.receiver}` : ''}`;
+  if ('receiver' in action) return `${action.receiver} ${action.what}`;
+  if ('to' in action) return `${action.what} to ${action.to}`;
+  return 'backupS' in action ? `${action.what} to ${action.backupS} s` : action.what;
+}
+
+/** The name with which the customer behind a receiver acknowledges. */
+export function guestOf(receiver: string): string {
+  return `${receiver}-guest`;
 }
 
 /** Decides whether a chat refuses a message, and notes the first refused ones for `Observed`. */

@@ -5,7 +5,16 @@
  */
 import type { Violation } from '../checkers/violations.ts';
 import { needs, type Thing } from '../pairs/fleet.ts';
-import type { Action, Failure, History, Observed, Program, Refusal, Told } from './history.ts';
+import {
+  type Action,
+  type Failure,
+  guestOf,
+  type History,
+  type Observed,
+  type Program,
+  type Refusal,
+  type Told,
+} from './history.ts';
 import { dayS, isCritical, steadyS, Truth, thingOf, toldWithinS } from './truth.ts';
 
 const rules = {
@@ -30,6 +39,17 @@ const flappingS = 240;
 /** A break of this length between two failures restarts no wait. */
 const shortBreakS = 5;
 
+/** A message that was already on its way may arrive this long after its receiver has changed. */
+const inFlightS = 5;
+
+interface Acknowledgement {
+  /** The failure during which it was given. */
+  readonly failure: Failure;
+  readonly atS: number;
+  /** The receiver through whose link a customer has given it. */
+  readonly customer?: string;
+}
+
 /** Returns the first violation of each rule. */
 export function judge(history: History, observed: Observed): Violation[] {
   return new Judge(history, observed).run();
@@ -45,8 +65,8 @@ class Judge {
   /** What is missing at the moment, by its description, with the time by which it must have arrived. */
   #missing = new Map<string, { rule: string; sinceS: number; dueS: number }>();
   #stillMissing = new Map<string, { rule: string; sinceS: number; dueS: number }>();
-  /** The acknowledgements that may still count, with the failure during which each was given. */
-  readonly #acknowledged = new Map<Thing, { failure: Failure; atS: number }>();
+  /** The acknowledgements that may still count. */
+  #acknowledgements: Acknowledgement[] = [];
   /** What a chat has missed while it refused messages, and must get afterwards. */
   readonly #missed = new Map<string, { receiver: string; roots: readonly Failure[]; sinceS: number }>();
   #truth: Truth;
@@ -81,6 +101,7 @@ class Judge {
       this.#truth = new Truth(this.#history, nowS);
       for (const [text, { rule, sinceS, dueS }] of this.#missing)
         if (dueS < nowS) this.#violate(rule, `${text}, from ${Math.round(sinceS)} s`);
+      this.#followReceivers();
       this.#followAcknowledgements();
       for (; (told[next]?.atS ?? Infinity) <= nowS; next++) this.#receive(told[next]!);
       this.#stillMissing = new Map();
@@ -100,27 +121,60 @@ class Judge {
     return [...this.#violations].map(([rule, text]) => ({ rule, text }));
   }
 
-  #followAcknowledgements(): void {
-    const truth = this.#truth;
-    if (truth.wasRestored(1)) this.#acknowledged.clear();
-    for (const [thing, { failure }] of this.#acknowledged) {
-      const recent = truth
-        .causesOf(thing, isCritical(failure) ? steadyS : warningS)
-        .filter((each) => each.thing === thing);
-      if (!recent.some((each) => isCritical(each) || !isCritical(failure))) this.#acknowledged.delete(thing);
-    }
+  /** Nobody at a new destination has read the earlier messages, and a receiver that returns starts afresh. */
+  #followReceivers(): void {
     for (const action of this.#history.actions) {
-      const failure =
-        action.atS === truth.nowS && action.what === 'is acknowledged' && truth.failureOf(action.thing);
-      if (!failure || (!isCritical(failure) && this.#isAcknowledged({ ...failure, how: 'fails' }))) continue;
-      this.#acknowledged.set(failure.thing, { failure, atS: action.atS });
+      if (action.atS !== this.#truth.nowS || !('receiver' in action) || 'thing' in action) continue;
+      this.#last.delete(action.receiver);
+      for (const text of this.#missing.keys())
+        if (text.startsWith(`${action.receiver} `)) this.#missing.delete(text);
     }
   }
 
+  #followAcknowledgements(): void {
+    const truth = this.#truth;
+    this.#acknowledgements = this.#acknowledgements.filter(({ failure, customer }) => {
+      if (truth.wasRestored(1) || (customer !== undefined && truth.isRemoved(customer))) return false;
+      return truth
+        .causesOf(failure.thing, isCritical(failure) ? steadyS : warningS)
+        .some((each) => each.thing === failure.thing && (isCritical(each) || !isCritical(failure)));
+    });
+    for (const action of this.#history.actions) {
+      const isGiven = action.what === 'is acknowledged' || this.#observed.clicks?.has(action);
+      const failure =
+        isGiven && action.atS === truth.nowS && 'thing' in action && truth.failureOf(action.thing);
+      if (!failure || (!isCritical(failure) && this.#isAcknowledged({ ...failure, how: 'fails' }))) continue;
+      const customer = 'receiver' in action ? action.receiver : undefined;
+      this.#acknowledgements = [
+        ...this.#acknowledgements.filter(
+          (each) => each.failure.thing !== failure.thing || each.customer !== customer,
+        ),
+        { failure, atS: action.atS, ...(customer && { customer }) },
+      ];
+    }
+  }
+
+  /** The acknowledgements of the thing that stop the receiver. Without a receiver, those that stop everybody. */
+  #acknowledgementsOf(thing: Thing, receiver = ''): Acknowledgement[] {
+    return this.#acknowledgements.filter(
+      ({ failure, customer }) =>
+        failure.thing === thing &&
+        (customer === undefined || this.#truth.stoppedBy(customer).includes(receiver)),
+    );
+  }
+
   /** The acknowledgement of a warning does not cover a critical failure. */
-  #isAcknowledged(failure: Failure): boolean {
-    const given = this.#acknowledged.get(failure.thing)?.failure;
-    return given !== undefined && (isCritical(given) || !isCritical(failure));
+  #isAcknowledged(failure: Failure, receiver?: string): boolean {
+    return this.#acknowledgementsOf(failure.thing, receiver).some(
+      (given) => isCritical(given.failure) || !isCritical(failure),
+    );
+  }
+
+  /** Whether the present failure of the thing was acknowledged for the receiver, and the leader must know that. */
+  #isLongAcknowledged(thing: Thing, receiver: string): boolean {
+    return this.#acknowledgementsOf(thing, receiver).some(
+      ({ failure, atS }) => failure === this.#truth.failureOf(thing) && atS + 15 < this.#truth.nowS,
+    );
   }
 
   #expectMessages(thing: Thing): void {
@@ -140,6 +194,7 @@ class Judge {
     );
     const programs = this.#history.programs?.filter((each) => truth.selects(each, thing)) ?? [];
     for (const { name, delayS, repeatS, groupS = 0 } of [...chats, ...programs]) {
+      if (this.#isAcknowledged(failure, name)) continue;
       // The pauses of a crash loop do not count, and an escalation waits anew whenever the root changes.
       const waitS = delayS * (failure.loop ? 2 : 1.1) + groupS;
       const root =
@@ -148,7 +203,7 @@ class Judge {
           : '';
       // An acknowledged root is told only to the teams that would otherwise hear of neither.
       const isAttended = (root: Failure) =>
-        this.#isAcknowledged(root) &&
+        this.#isAcknowledged(root, name) &&
         (!audience.includes(name) || truth.audienceOf(root.thing).includes(name));
       if (roots.some(isAttended)) continue;
       // Each run of a crash loop that is not told yet is such a change of the root.
@@ -328,9 +383,11 @@ class Judge {
     const { receiver, name, kind, title } = told;
     // A server that is killed may really be down for a moment.
     if (/^s\d\//.test(name)) return;
+    if (!this.#isAtPresentDestination(told)) return;
     const known = this.#last.get(receiver) ?? this.#last.set(receiver, new Map()).get(receiver)!;
     const before = known.get(name);
     this.#judgeNames(told);
+    this.#judgeGuests(told);
     // What the message about a restore does not list is over.
     for (const [each, last] of told.open ? known : [])
       if (!told.open!.has(each)) known.delete(each);
@@ -373,6 +430,35 @@ class Judge {
     if (thing === undefined || !saysDown(told)) return;
     if (isNews) check(rules.quiet, this.#whyNeedless(told, thing, refusal !== undefined));
     else if (kind === 'repeat' && refusal === undefined) check(rules.quiet, this.#whyNoReminder(told, thing));
+  }
+
+  /** A former destination may belong to somebody else by now. */
+  #isAtPresentDestination({ receiver, destination = 0, title }: Told): boolean {
+    const truth = this.#truth;
+    const isPresent = (agoS: number) =>
+      !truth.isRemoved(receiver, agoS) &&
+      truth.changesOf(receiver, agoS).filter(({ what }) => what === 'gets another destination').length ===
+        destination;
+    if (isPresent(0)) return true;
+    if (!isPresent(inFlightS))
+      this.#violate(rules.meant, `${receiver} gets "${title}" at a former destination`);
+    return false;
+  }
+
+  /** A customer's acknowledgement is none for other receivers, and other customers do not read of it. */
+  #judgeGuests({ receiver, kind, title, text }: Told): void {
+    const isCustomer = receiver === 'shop' || this.#programOf(receiver)?.node !== undefined;
+    for (const action of this.#observed.clicks ?? []) {
+      if (!('receiver' in action) || this.#truth.stoppedBy(action.receiver).includes(receiver)) continue;
+      const guest = guestOf(action.receiver);
+      if (kind === 'acknowledged' && title.includes(guest))
+        this.#violate(
+          rules.isTrue,
+          `${receiver} gets "${title}", but ${guest} has acknowledged only for others`,
+        );
+      if (isCustomer && `${title} ${text}`.includes(guest))
+        this.#violate(rules.meant, `${receiver} reads of ${guest}: "${title}\n${text}"`);
+    }
   }
 
   /** A customer's chat, and a program for one node, may read only of their own things and of what these need. */
@@ -438,16 +524,22 @@ class Judge {
     }
     if (!selected.some((each) => truth.selects(program, each) || truth.selects(program, each, toldWithinS)))
       return 'without a route';
+    const isNewThere = truth.changesOf(receiver).length > truth.changesOf(receiver, toldWithinS).length;
+    if (
+      program.escalatedFrom &&
+      name === thing.name &&
+      !isNewThere &&
+      this.#isLongAcknowledged(thing, receiver)
+    )
+      return 'as an escalation after an acknowledgement';
     const earliestS = Math.min(...causesOf(warningS).map(({ fromS }) => fromS)) + program.delayS;
     return selected.length === 1 && atS < earliestS ? 'before the delay of its route' : null;
   }
 
-  #whyNoReminder({ name, title, atS }: Told, thing: Thing): string | null {
+  #whyNoReminder({ receiver, name, title }: Told, thing: Thing): string | null {
     // The reminder of a group may be meant for another problem in it.
     if (/ (and|have|are) /.test(title) || name.startsWith('service ')) return null;
-    const given = this.#acknowledged.get(thing);
-    if (given && given.failure === this.#truth.failureOf(thing) && given.atS + 15 < atS)
-      return 'after an acknowledgement';
+    if (this.#isLongAcknowledged(thing, receiver)) return 'after an acknowledgement';
     return this.#truth.isQuiet(thing, 15) ? 'in a quiet time' : null;
   }
 
@@ -461,7 +553,8 @@ class Judge {
       );
     // A new leader counts from the oldest queued message, and an acknowledgement can have replaced the first one.
     const isInexact =
-      has('all clocks are set a week ahead') || (has('the leader is killed') && has('is acknowledged'));
+      has('all clocks are set a week ahead') ||
+      (has('the leader is killed') && (has('is acknowledged') || has('is acknowledged by link')));
     // A rejected message counts from its own rejection.
     if (stated === undefined || firstS === undefined || isInexact || refusal.isRejection) return null;
     const unitsS = { s: 1, m: 60, h: 3_600, d: dayS };

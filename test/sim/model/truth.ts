@@ -4,6 +4,7 @@
  */
 import { isMachine, needs, type Thing } from '../pairs/fleet.ts';
 import {
+  type Action,
   type Failure,
   type History,
   type Period,
@@ -58,9 +59,34 @@ export class Truth {
   audienceOf(thing: Thing, isWarning = false): string[] {
     const { teams, programs = [] } = this.#history;
     // The written routes take only critical problems, and also outside their hours.
-    const isTaken = !isWarning && programs.some(({ node }) => node === thing.node);
+    const isTaken =
+      !isWarning && programs.some(({ name, node }) => node === thing.node && !this.isRemoved(name));
     const onDuty = teams?.ofNobody === thing || (teams?.getsRest && isTaken) ? [] : [this.onDuty];
     return teams?.ofShop.includes(thing) ? ['shop', ...onDuty.filter((name) => name !== 'ops')] : onDuty;
+  }
+
+  /** Whether the receiver is missing from the rules, now or `agoS` seconds ago. */
+  isRemoved(receiver: string, agoS = 0): boolean {
+    const changes = this.changesOf(receiver, agoS).filter(({ what }) => what !== 'gets another destination');
+    return changes.at(-1)?.what === 'is removed';
+  }
+
+  /** The removals, returns and new destinations of the receiver until now, or until `agoS` seconds ago. */
+  changesOf(receiver: string, agoS = 0): Action[] {
+    return this.#history.actions.filter(
+      (each) =>
+        'receiver' in each &&
+        !('thing' in each) &&
+        each.receiver === receiver &&
+        each.atS <= this.nowS - agoS,
+    );
+  }
+
+  /** The receivers that a customer's acknowledgement stops: that customer, and whoever shares its written route. */
+  stoppedBy(customer: string): string[] {
+    const { programs = [] } = this.#history;
+    const first = programs.find(({ name }) => name === customer)?.escalatedFrom ?? customer;
+    return [first, ...programs.flatMap(({ name, escalatedFrom }) => (escalatedFrom === first ? name : []))];
   }
 
   /** Whether the servers were restored in the last `withinS` seconds. */
@@ -78,6 +104,7 @@ export class Truth {
 
   /** Whether the route of a program selects the thing, now or `agoS` seconds ago. */
   selects({ name, node, isForWeekends }: Program, thing: Thing, agoS = 0): boolean {
+    if (this.isRemoved(name, agoS)) return false;
     if (name !== 'subscriber' && this.#history.teams?.ofNobody === thing) return false;
     const weekday = Math.floor((this.nowS - agoS) / dayS) % 7;
     return (node ?? thing.node) === thing.node && (!isForWeekends || weekday === 2 || weekday === 3);
