@@ -12,6 +12,7 @@ import { isForPeople } from '../../../proto/schema/notify/receivers.ts';
 import { reminderIntervalMs } from '../../../proto/schema/notify/routes.ts';
 import { namedAlertsMax } from '../../notify/alert-list.ts';
 import { alertOf } from '../../notify/decide/alerts/new-alert.ts';
+import { settleMs } from '../../notify/decide/alerts/pending.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
 import { refusedPauseMs } from '../../notify/deliver/outbox.ts';
 import { traitsOf } from '../../notify/deliver/receiver-traits.ts';
@@ -49,6 +50,8 @@ interface Told {
   readonly updates: number;
   /** How many intervals between reminders the warning had lasted at the last message. */
   readonly intervals: number;
+  /** The places of the receiver to which the last message went. */
+  readonly places?: string;
   readonly isEndRejected?: boolean;
 }
 
@@ -143,12 +146,27 @@ export class WarningSender {
     );
     this.#told.set(name, told);
     const isGeneral = generalReceivers(config).has(name);
+    const { ungrouped, needsStart, places: present } = traitsOf(settings);
+    const places = `${present}`;
     let pauseMs = 0;
     for (const warning of [...state().serverWarnings.values()]) {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
       const isOpen = warning.endedWallMs === null;
       if (sent === 2 || this.#signal.aborted) continue;
       const known = told.get(warning.offset) ?? { alerts: [], updates: 0, intervals: 0 };
+      const isRecipient = found.some(
+        ({ kind, subject, receivers }) =>
+          kind === warning.kind && subject === warning.subject && receivers.includes(name),
+      );
+      const movedAgoMs =
+        this.#leader.clusterMs() - (state().notify.receivers.get(name)?.changedClusterMs ?? -Infinity);
+      // A new leader does not know where the warning went, only when the destination last changed.
+      const isElsewhere =
+        known.places === undefined
+          ? movedAgoMs < clock.wallMs() - warning.sinceWallMs
+          : known.places !== places;
+      const hasMoved = sent === 1 && isOpen && isRecipient && isElsewhere;
+      if (hasMoved && movedAgoMs < settleMs) continue;
       const { alerts, text, epoch, hasChanged, named } = this.#unheard(warning, isGeneral, known.alerts);
       // An outage whose end was told is named again if it returns under the same alert, as in a group.
       if (!hasChanged && told.has(warning.offset)) told.set(warning.offset, { ...known, alerts });
@@ -160,11 +178,8 @@ export class WarningSender {
         sent === 1 &&
         intervals > known.intervals &&
         (severityOf(warning) === 'critical' || isForgotten) &&
-        found.some(
-          ({ kind, subject, receivers }) =>
-            kind === warning.kind && subject === warning.subject && receivers.includes(name),
-        );
-      if (sent === 1 && isOpen && !isRefreshDue && !hasChanged && !isReminder) continue;
+        isRecipient;
+      if (sent === 1 && isOpen && !isRefreshDue && !hasChanged && !isReminder && !hasMoved) continue;
       if (sent === 0 && isTooShort(warning, clock.wallMs())) {
         if (!isOpen) await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: 2 });
         continue;
@@ -173,7 +188,7 @@ export class WarningSender {
       const number = isOpen ? 1 : isForPeople(settings) ? 2 : sent + 1;
       const updates = known.updates + Number(sent === 1 && (hasChanged || (isReminder && isOpen)));
       const shown = isGeneral ? { ...warning, output: `${text}${warning.output}` } : withoutNames(warning);
-      const kind = number === 2 ? 'resolved' : isReminder && !hasChanged ? 'repeat' : 'firing';
+      const kind = number === 2 ? 'resolved' : isReminder && !hasChanged && !hasMoved ? 'repeat' : 'firing';
       const notification = this.#notificationOf(shown, settings, kind, config, {
         epoch: epoch + intervals,
         updates,
@@ -182,9 +197,8 @@ export class WarningSender {
       const isLastTry = known.isEndRejected && !this.#delivery.health.get(name)?.lastFailure;
       const result = await receiver.send(notification, this.#signal);
       if (result.kind === 'delivered') {
-        told.set(warning.offset, { alerts, updates, intervals });
+        told.set(warning.offset, { alerts, updates, intervals, places });
         // Who has read of an outage hears its end. For a pager, that is the end of the warning.
-        const { ungrouped, needsStart } = traitsOf(settings);
         if (named.length > 0 && name !== warning.subject && !ungrouped && !needsStart)
           this.#task.withDecider((decider) => decider.adopt(name, named));
       }

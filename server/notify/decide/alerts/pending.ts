@@ -219,7 +219,7 @@ export function knows(
 }
 
 /** A new destination must stay this long, so that a series of changes does not repeat all problems each time. */
-const settleMs = 3_000;
+export const settleMs = 3_000;
 
 /** Whether the alert went to an earlier destination of the receiver, and must now go to the present one. */
 function mustSendElsewhere(

@@ -48,7 +48,7 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   const warning = suppressedBy === null ? warningOf(pass, problem, isAcknowledged) : undefined;
   const limited = [
     ...(same?.limited ?? []).flatMap((each) =>
-      scopes.has(each.receiver)
+      scopes.has(each.receiver) || !pass.input.receivers.some(({ name }) => name === each.receiver)
         ? []
         : { ...each, releasedClusterMs: each.releasedClusterMs ?? pass.now.clusterMs },
     ),
