@@ -244,10 +244,11 @@ export class LongPlay {
   #removalSteps(action: Action): Step[] {
     if (action.what !== 'is removed') return [];
     const search = () => {
-      // An acknowledgement is kept like any other, until newer ones push it out.
+      // The lists of acknowledgements and of the last 100 notifications are history, which newer rows push out.
       const left = viewState(this.#state).records.find(
         ([kind, row]) =>
-          kind !== 'acknowledgement' && new RegExp(`["/]${action.receiver}["/]`).test(JSON.stringify(row)),
+          !['acknowledgement', 'recentNotification'].includes(kind) &&
+          new RegExp(`["/]${action.receiver}["/]`).test(JSON.stringify(row)),
       );
       if (left === undefined) return;
       const text = `at ${Math.round(this.#nowS)} s, ${action.receiver} is still in ${JSON.stringify(left)}`;
@@ -613,7 +614,7 @@ export class LongPlay {
     const alerts = kind === 'restored' ? [] : listed;
     if (kind === 'restored') {
       const open = new Map(listed.map((alert) => [this.#nameOf(alert, title), alert.status]));
-      this.#told.push({ ...noMessage, receiver, kind, title, text, open, atS: this.#nowS });
+      this.#told.push({ ...noMessage, receiver, destination, kind, title, text, open, atS: this.#nowS });
     }
     for (const alert of kind === 'acknowledged' ? [] : listed)
       this.#links.set(`${receiver} ${this.#nameOf(alert, title)}`, total === 1 ? ackUrl : '');

@@ -18,7 +18,7 @@ const moves = (receiver: string, atS: number): Action => ({
   receiver,
 });
 
-/** Each story ends with the kinds of messages that some receivers get at their last destination. */
+/** Each story lists the kinds of messages that some receivers get at their last destination. */
 test.each<[string, Partial<History>, Record<string, string>]>([
   [
     "a customer's link stops neither an escalation nor the reminders of others",
@@ -41,6 +41,14 @@ test.each<[string, Partial<History>, Record<string, string>]>([
     {
       actions: [moves('shop', 1_500)],
       teams: { ofShop: [blog], refusals: [{ receiver: 'shop', fromS: 990, toS: 1_500, isRejection: true }] },
+    },
+    { shop: 'firing resolved' },
+  ],
+  [
+    'the chat on duty moves while another chat is broken',
+    {
+      actions: [moves('ops', 1_500)],
+      teams: { ofShop: [blog], refusals: [{ receiver: 'shop', fromS: 990, toS: 2_000 }] },
     },
     { shop: 'firing resolved' },
   ],

@@ -16,6 +16,7 @@ import {
   type Reconciled,
 } from '../../../../../server/notify/decide/reconcile/types.ts';
 import type { CommandBody } from '../../../../../server/state/fsm/command.ts';
+import type { Incident } from '../../../../../server/state/fsm/notify/incidents.ts';
 import { ChangeFeed, noChanges } from '../../../../../server/state/fsm/problems/change-feed.ts';
 import { dueCommand } from '../../../../../server/state/fsm/problems/deadlines.ts';
 import { AgentCommands, settingsOf, silenceCommand } from '../../../../sim/histories/commands.ts';
@@ -33,6 +34,7 @@ const nodes = Array.from({ length: 14 }, (_, n) => `host-${n}`);
 /** Throws at the first difference. Returns the kinds of the notifications. */
 export function compareOnHistory(seed: number): Set<string> {
   const random = new SeededRandom(`comparison ${seed}`);
+  const customers = new SeededRandom(`customers ${seed}`);
   const { configuration, steps } = randomHistory(seed, durationS);
   // Every second history has a large group, whose failures wait for its next notification.
   const grouped = { to: 'ops', match: {}, group: { by: 'datacenter', waitS: 5, intervalS: 120 } };
@@ -77,6 +79,8 @@ export function compareOnHistory(seed: number): Set<string> {
     const before = incremental.notified();
     const incidents = [...before.incident.values()].map(({ id }) => id);
     if (random.chance(isBusy ? 0.4 : 0.1)) for (const body of randomCommands(random, incidents)) commit(body);
+    if (hasWorld && customers.chance(0.1))
+      for (const body of ofCustomer(customers, [...before.incident.values()])) commit(body);
     const expiry = dueCommand(state, now);
     if (expiry !== null) commit(expiry);
     for (const lanes of queued.values()) {
@@ -189,6 +193,15 @@ function randomCommands(random: SeededRandom, incidents: readonly string[]): Com
     ],
   ];
   return random.pick(choices);
+}
+
+/** Acknowledges an incident through a link that is limited to its receiver, or releases its problems. */
+function ofCustomer(random: SeededRandom, incidents: readonly Incident[]): CommandBody[] {
+  if (incidents.length === 0) return [];
+  const { id, receiver, alerts } = random.pick(incidents);
+  return random.chance(0.8)
+    ? [{ kind: 'notify.acknowledge', incident: id, node: '', check: '', by: 'bob', receiver }]
+    : [{ kind: 'notify.release', keys: alerts.slice(0, 100).map(({ key }) => key), by: 'ann', token: '' }];
 }
 
 /** These nodes can also run an instance of the services `db` and `shop`. */
