@@ -222,6 +222,7 @@ export class Dispatcher {
         config,
         receivers: config.receivers.map((each, at) => traitsOf(each, receivers[at])),
         kept,
+        earlier: old?.deliveries.receivers,
         logId: events.logId,
         state,
         isConfirmed: ({ node }) => this.#ports.hasComparedAll?.(node) ?? false,

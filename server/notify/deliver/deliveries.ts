@@ -31,6 +31,8 @@ export interface DeliveriesOptions {
   readonly receivers: readonly ReceiverTraits[];
   /** The queues of earlier `Deliveries` that continue, by receiver. They already hold the saved notifications. */
   readonly kept?: ReadonlyMap<string, Outbox>;
+  /** `receivers` of those earlier `Deliveries`. */
+  readonly earlier?: Deliveries['receivers'] | undefined;
   readonly logId: string;
   state(): Readonly<State>;
   /** Returns a random number in [0, 1). */
@@ -48,7 +50,7 @@ export class Deliveries {
   readonly outboxes: ReadonlyMap<string, Outbox>;
   readonly #options: DeliveriesOptions;
   readonly #changes: RecordChanges;
-  readonly #receivers: Map<string, ReceiverRecord>;
+  readonly receivers: Map<string, ReceiverRecord>;
   /** By receiver. One that was removed for good has no list. */
   readonly #failed = new Map<string, FailedList>();
   /** The receivers whose rejected notifications are queued again as soon as nothing else waits for them. */
@@ -69,7 +71,7 @@ export class Deliveries {
         options.kept?.get(name) ?? new Outbox(options.random, isForPeople ? waitingMax : never),
       ]),
     );
-    this.#receivers = tables.receivers;
+    this.receivers = tables.receivers;
     const failed = Map.groupBy(tables.failed.values(), ({ notification }) => notification.receiver);
     for (const [receiver, { isRemoved, changedClusterMs }] of tables.receivers) {
       if (isRemoved && changedClusterMs === undefined) continue;
@@ -179,7 +181,7 @@ export class Deliveries {
     });
     return attempts.filter((attempt) => {
       if (attempt.shown !== attempt.queued) attempt.shown = this.#withPresentCauses(attempt.shown);
-      attempt.places = this.#receivers.get(attempt.queued.receiver)!.places;
+      attempt.places = this.receivers.get(attempt.queued.receiver)!.places;
       const start = this.#failed.get(attempt.queued.receiver)!.missingStartOf(attempt.queued)?.result;
       if (start === undefined) return true;
       const reason = `not sent, because the first notification failed: ${start.detail}`;
@@ -195,7 +197,7 @@ export class Deliveries {
     // A failure that is on its way to an earlier destination stays queued for the new one, whatever the answer.
     // The result matches no queued notification.
     const { queued, places = [] } = attempt;
-    if (reportsFailures(queued) && !reachesAll(places, this.#receivers.get(queued.receiver)))
+    if (reportsFailures(queued) && !reachesAll(places, this.receivers.get(queued.receiver)))
       return { ...attempt, queued: { ...queued, sequence: -1 } };
     // The receiver may have a new name.
     const own = this.outboxes.get(attempt.queued.receiver);
@@ -240,7 +242,7 @@ export class Deliveries {
 
   status(): Array<Omit<ReceiverStatus, 'openIncidents'>> {
     return [...this.outboxes].map(([name, { count: waiting, oldestWallMs, isUnreachable, lastError }]) => {
-      const { delivered, failed } = this.#receivers.get(name)!;
+      const { delivered, failed } = this.receivers.get(name)!;
       return { name, delivered, failed, waiting, oldestWallMs, reachable: !isUnreachable, lastError };
     });
   }
@@ -319,10 +321,10 @@ export class Deliveries {
           ...(reportsFailures(queued) && { places }),
         }));
     }
-    const counts = this.#receivers.get(receiver);
+    const counts = this.receivers.get(receiver);
     if (counts === undefined || counts.isRemoved) return;
     const next = { ...counts, [end.result]: counts[end.result] + 1 };
-    this.#receivers.set(receiver, next);
+    this.receivers.set(receiver, next);
     this.#changes.put('receivers', receiver, next);
   }
 }

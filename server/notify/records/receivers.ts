@@ -23,13 +23,18 @@ import type { RecordChanges } from './records.ts';
 /** Within this time, the leader has compared its rules with those of the other servers. */
 const comparedMs = 30_000;
 
+export interface Receivers {
+  readonly receivers: readonly ReceiverTraits[];
+  /** The names of those that get the default routes. */
+  readonly defaults: readonly string[];
+  /** The rows as this leader had them before the rules changed. The stored ones may lack their places. */
+  readonly earlier?: ReadonlyMap<string, ReceiverRecord> | undefined;
+}
+
 /** Returns a copy of the tables for these receivers, and adds the differences to `changes`. */
 export function tablesFor(
   state: Readonly<State>,
-  {
-    receivers,
-    defaults,
-  }: { readonly receivers: readonly ReceiverTraits[]; readonly defaults: readonly string[] },
+  { receivers, defaults, earlier }: Receivers,
   changes: RecordChanges,
   now: Now,
 ): NotifyTables {
@@ -65,6 +70,7 @@ export function tablesFor(
     const next = { ...kept, destination, ...note, ...(places && { places }) };
     const hasMoved =
       saved && (saved.destination !== destination || !isSameData(saved.places ?? places, places));
+    if (hasMoved) edit.namePlaces(name, saved.destination, saved.places ?? earlier?.get(name)?.places);
     edit.put('receivers', name, hasMoved ? { ...next, changedClusterMs: now.clusterMs } : next);
   }
   return edit.tables;
@@ -143,6 +149,15 @@ class Edit {
     }
     this.put('receivers', receiver, receivers.get(old)!);
     this.remove('receivers', old, `receivers/${receiver}`);
+  }
+
+  /** Gives its places to each receipt that names a whole destination, so that a new password is no new place. */
+  namePlaces(receiver: string, destination: string, places: readonly string[] = []): void {
+    for (const [name, incident] of places.length > 0 ? this.tables.incidents : []) {
+      if (incident.receiver !== receiver || !incident.receipt?.places.includes(destination)) continue;
+      this.tables.incidents.set(name, { ...incident, receipt: { ...incident.receipt, places } });
+      this.#changes.changeReceipt(name, { places }, `incidents/${name}`);
+    }
   }
 
   /** Removes what the receiver was sent and has rejected. `Deliveries` gives up what is still queued. */

@@ -95,6 +95,19 @@ test.each([8, 9])(
   },
 );
 
+test('a new password repeats no problem from before the upgrade', () => {
+  const run = new CoreHarness({ receivers: [hook('ops')] }, 8);
+  run.set('a', 'critical');
+  run.pass(10_000);
+  run.write(raise);
+  for (const password of ['old', 'new', 'new']) {
+    const url = password === 'old' ? hook('ops').url : `https://ann:${password}@example.com/ops`;
+    run.restart({ receivers: [{ ...hook('ops'), url }] });
+    run.pass(10_000);
+  }
+  expect(run.take()).toEqual(['ops firing 1: a (1)']);
+});
+
 test('a write that the finalization has overtaken is refused, because it has lost its receipts', () => {
   const { fsm } = new FsmHarness();
   const rows = [['position', '', { offset: 1, sequence: 1 }]] as const;
