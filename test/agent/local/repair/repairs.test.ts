@@ -52,9 +52,12 @@ function endsOf({ runtime }: Host): string[] {
 }
 
 /** Returns a host whose checks have worked for two minutes. */
-async function working(...definitions: Parameters<Host['start']>): Promise<Host> {
+async function working(
+  checks = [every10s({ id: 'door' })],
+  services: ServiceDefinition[] = [],
+): Promise<Host> {
   const host = new Host();
-  await host.start(...(definitions.length > 0 ? definitions : [[every10s({ id: 'door' })]]));
+  await host.start(checks, services);
   await host.clock.settleFor(120_000);
   return host;
 }
