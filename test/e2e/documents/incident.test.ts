@@ -1,5 +1,10 @@
-/** One story through three guides: a change is reviewed, a service is repaired while the server is dead, and explained. */
-import { existsSync, rmSync } from 'node:fs';
+/**
+ * One story through four guides: a change is reviewed, a service is repaired while the server is dead, the incident is
+ * explained, and the entries of a monitrc move to the same host.
+ */
+import { once } from 'node:events';
+import { existsSync, rmSync, utimesSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import { type EnrolledWalkthrough, GuideCluster } from '../../docs/enrolled-walkthrough.ts';
@@ -15,16 +20,26 @@ describeWithPeers('guides to an incident', ['curl'], () => {
   /** nginx works while this file exists. */
   let pidFile = '';
   const nginx = new HttpServer(() => ({ status: existsSync(pidFile) ? 200 : 503 }));
+  let redisAnswer = '+PONG';
+  const redis = createServer((socket) =>
+    socket
+      .on('error', () => {})
+      .on('data', (data) => socket.end(`${data}` === 'PING\r\n' ? `${redisAnswer}\r\n` : '')),
+  );
   afterAll(async () => {
     nginx.close();
+    redis.close();
     await cluster.stop();
   });
 
   test('a change is reviewed, tried on a canary, and taken back', async () => {
     const { port } = await nginx.listen();
+    await once(redis.listen(0, '127.0.0.1'), 'listening');
     server = await cluster.init('server-1');
     web = await cluster.enroll('web-1', 'client', {
       8080: port,
+      6379: (redis.address() as AddressInfo).port,
+      'interval: 30s': 'interval: 1s',
       'interval: 5s, start_period: 10s': 'interval: 1s, start_period: 1s',
       'systemctl restart nginx': 'start-nginx',
     });
@@ -61,5 +76,28 @@ describeWithPeers('guides to an incident', ['curl'], () => {
     await expect
       .poll(() => server.host.runInProcess('events', '--kind', 'alert.opened'), { interval: 1_000 })
       .toContain('The repair has given up');
+  });
+
+  test('the entries of a monitrc become checks that find the same faults', async () => {
+    web.save('nginx.pid', '');
+    web.save('bin/check-queue', '#!/bin/sh\necho no job waits\n', 0o755);
+    const dump = web.save('backups/shop.sql', '');
+    await web.follow(
+      'docs/how-to/moving-from-blackbox-exporter-and-monit.md#from-monit',
+      '1. Write the checks',
+    );
+    const statuses = async () => {
+      const lines = (await web.host.runInProcess('checks', '--local')).split('\n');
+      const lineOf = (id: string) => lines.find((line) => line.split(/\s+/).includes(id));
+      return ['redis-server', 'shop', 'dump', 'queue'].map(
+        (id) => lineOf(id)?.match(/passing|critical/)?.[0],
+      );
+    };
+    await web.run('sudo rollcall check run queue');
+    await expect.poll(statuses).toEqual(['passing', 'passing', 'passing', 'passing']);
+    redisAnswer = '-LOADING';
+    rmSync(pidFile);
+    utimesSync(dump, 0, new Date(Date.now() - 27 * 3_600_000));
+    await expect.poll(statuses).toEqual(['critical', 'critical', 'critical', 'passing']);
   });
 });

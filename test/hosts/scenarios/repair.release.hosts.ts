@@ -1,6 +1,7 @@
 /** `rollcall repair` and its unit, with services that systemd, scripts and people start. */
 import { expect } from 'vitest';
 import { checksOf, enroll, eventLog, init, waitUntilHealthy } from '../cluster.ts';
+import { documentedCommand, follow } from '../documents.ts';
 import { install, previousRelease } from '../packages.ts';
 import { Scenario } from '../scenario.ts';
 
@@ -17,7 +18,7 @@ const ports = {
   slow: 8085,
   loop: 8086,
   absent: 8087,
-  shop: 8088,
+  cart: 8088,
 };
 type Name = keyof typeof ports;
 
@@ -45,7 +46,7 @@ step('a server, and a host with the previous release whose repair has started a 
   const checks = Object.entries(ports).map(([id, port]) => ({
     ...{ id, http: `http://127.0.0.1:${port}/`, interval: '1s', affects_discovery: false },
     start_period: id === 'slow' ? '40s' : '5s',
-    ...(id === 'shop' && { depends_on: [{ service: 'db' }] }),
+    ...(id === 'cart' && { depends_on: [{ service: 'db' }] }),
   }));
   await web.write('/etc/rollcall.d/apps.yaml', JSON.stringify({ checks }));
   await web.write('/opt/restart', `#!/bin/sh\nsetsid ${app('daemon')} &\n`, '755');
@@ -108,6 +109,7 @@ step('each attempt ends although the agent is killed, and says why the command h
   expect(await stepsOf('absent')).toEqual(
     [1, 2, 3].flatMap((count) => [`attempt ${count} of 3 in 15 min`, ended]),
   );
+  expect(await logOf('rollcall-repair@absent')).toContain('absent: the command exited with code 5');
 });
 
 step('a unit that systemd has given up is started, and a crash loop gets its attempts', async () => {
@@ -146,9 +148,18 @@ step('a repair waits for a parent on another host, and a wrong id names its reme
   );
   await server.run('rollcall reload');
   await expect.poll(() => checksOf(server, 'server-1')).toMatchObject({ 'service:db': 'critical' });
-  await web.run('systemctl enable --now rollcall-repair@shop rollcall-repair@redis-server');
-  await expect.poll(() => logOf('rollcall-repair@shop')).toContain('waiting while service db is down');
-  expect(await stepsOf('shop')).toEqual([]);
-  await expect.poll(() => logOf('rollcall-repair@redis-server')).toMatch(/Its checks are: .*shop.*CHECK=/s);
-  expect(await logOf('rollcall-repair@redis-server')).not.toContain('watching');
+  await web.run('systemctl enable --now rollcall-repair@cart rollcall-repair@wiki');
+  await expect.poll(() => logOf('rollcall-repair@cart')).toContain('waiting while service db is down');
+  expect(await stepsOf('cart')).toEqual([]);
+  await expect.poll(() => logOf('rollcall-repair@wiki')).toMatch(/Its checks are: .*cart.*CHECK=/s);
+  expect(await logOf('rollcall-repair@wiki')).not.toContain('watching');
+});
+
+step('the units of the guide to Monit find their checks', async () => {
+  const guide = 'docs/how-to/moving-from-blackbox-exporter-and-monit.md';
+  await web.write('/usr/local/bin/check-queue', '#!/bin/sh\n', '755');
+  await follow(web, guide, '1. Write the checks');
+  await web.run(documentedCommand(guide, '2. Hand over the restarts', /systemctl enable/), { user: 'admin' });
+  await expect.poll(() => logOf('rollcall-repair@redis-server')).toContain('watching');
+  await expect.poll(() => logOf('rollcall-repair@shop')).toContain('waiting while service redis is down');
 });
