@@ -15,6 +15,8 @@ import { ownRelease, pathIn, releasesWith } from './releases.ts';
  * failing test prints. Give the reason in a comment. Empty this list after a release.
  */
 const acceptedChanges: readonly RegExp[] = [
+  // The key is removed from a definition before an old server gets it, and is never stored.
+  /^definition \w+: \+ \S*\.allow_silence\?/,
   // Below level 9, `notify.store` is encoded as `notify.save`, whose form in the log is still described.
   /^Raft command notify\.save: - /,
   /^Raft command notify\.store: \+ level = /,
