@@ -6,14 +6,14 @@ const bugs: readonly Mutant[] = [
     name: 'delivery-not-recorded',
     bug: 'the next leader sends delivered notifications again',
     file: 'server/notify/deliver/deliveries.ts',
-    from: '    this.#changes.remove(queuedKey(sequence), unitOf(queued));\n',
+    from: `    this.#changes.remove('queued', \`\${sequence}\`, unitOf(queued));\n`,
     to: '',
   },
   {
     name: 'notice-not-saved',
     bug: 'notifications that wait are lost with the leader',
     file: 'server/notify/deliver/deliveries.ts',
-    from: '    this.#changes.put(queuedKey(queued.sequence), queued, unitOf(queued));\n',
+    from: `    this.#changes.put('queued', \`\${queued.sequence}\`, queued, unitOf(queued));\n`,
     to: '',
   },
   {
