@@ -56,6 +56,7 @@ const commonShare = 0.8;
 const clustersMax = 3;
 const nameLengthMax = 100;
 const notesMax = 3;
+const heldTargetsMax = 30;
 export const affectsPrefix = 'Affects: ';
 
 /** Returns the lines that describe the cause of the problems; [] if nothing is known about the cause. */
@@ -152,17 +153,25 @@ export function noteLines(catalog: Catalog, alerts: readonly Alert[]): string[] 
   return lines.slice(0, notesMax);
 }
 
-/** Names up to five of the failures that a notification stands for, each in at most 100 characters. */
+/**
+ * Names up to five of the failures that a notification stands for, each in at most 100 characters. Targets come
+ * first and have a higher limit, because no other message says that nobody checks them.
+ */
 export function heldBackLines(catalog: Catalog, subjects: readonly ProblemSubject[]): string[] {
-  const names = subjects.map((subject) => {
+  const isTarget = ({ node }: ProblemSubject) => catalog.node(node)?.appliedAs === 'targets';
+  const nameOf = (subject: ProblemSubject) => {
     const { node, check, serviceName } = subject;
     if (check === '' && serviceName !== '')
       return node === '' ? serviceName : `service ${serviceName} on ${node}`;
     const { owner, part } = titleOf({ ...subject, ...nodeFactsOf(catalog, subject) }, '', '');
     return part === '' ? owner : `${part} on ${owner}`;
-  });
-  const shown = [...new Set(names)].sort().map((name) => withoutMiddle(name, nameLengthMax));
-  return shown.length === 0 ? [] : [`${affectsPrefix}${joinNames(shown)}`];
+  };
+  const names = [...new Set(subjects.map(nameOf))].sort();
+  const targets = new Set(subjects.filter(isTarget).map(nameOf));
+  const ordered = names.length <= 5 ? names : [...new Set([...[...targets].sort(), ...names])];
+  const shown = ordered.map((name) => withoutMiddle(name, nameLengthMax));
+  const shownMax = Math.min(Math.max(5, targets.size), heldTargetsMax);
+  return shown.length === 0 ? [] : [`${affectsPrefix}${joinNames(shown, shownMax)}`];
 }
 
 /**

@@ -25,7 +25,10 @@ export function currentDetails(
   // A notification about other alerts of the group must not reveal what happens to a suppressed problem.
   const isHidden = problem === undefined || (!isNowOver && pass.suppression(problem) !== null);
   const staysWarning = isHidden && severity === 'warning' && current === 'critical';
-  const status = staysWarning ? 'warning' : (problem?.ended?.status ?? problem?.status ?? '');
+  // `knows` must see whether the receiver was told that a target is down, or only that it has no results.
+  const staysAsTold = !isOver(told) && !isNowOver && isFailingTarget(pass, told);
+  const newStatus = staysWarning ? 'warning' : (problem?.ended?.status ?? problem?.status ?? '');
+  const status = staysAsTold ? alert.status : newStatus;
   const { endWallMs, healthyMs, earlierHealthyMs } = timesOf(pass, told, problem, isNowOver);
   // A host that returns may report that it went away earlier than the servers had noticed. That moves the
   // start of its problem, or makes the healthy time negative if the host has failed more than once.
@@ -45,6 +48,11 @@ export function currentDetails(
     },
     earlierHealthyMs: earlierHealthyMs + unnoticedMs,
   };
+}
+
+/** Whether the alert is about a critical or stale check of a target, and not about its flapping. */
+export function isFailingTarget({ input }: Pass, { severity, flapping, alert }: ToldAlert): boolean {
+  return severity === 'critical' && flapping === 'no' && input.state.applied.targets.has(alert.node);
 }
 
 /**

@@ -18,6 +18,7 @@ import { isUnseenAs } from '../reconcile/problem-record.ts';
 import type { ReceiverInput } from '../reconcile/types.ts';
 import { defaultDelayMs, groupOf, type Recipient } from '../routing/routing.ts';
 import { stops } from './acknowledgement.ts';
+import { isFailingTarget } from './details.ts';
 import { continuesWithNextProblem, isOpen } from './states.ts';
 import { hasFurtherFinding, notePeriod } from './warnings.ts';
 
@@ -39,7 +40,7 @@ export interface PendingAlert {
   readonly atClusterMs: number;
   /**
    * Set if the receiver was told about this problem before, but must be notified again because the warning
-   * has become critical or has a further finding, or its acknowledgement has ended.
+   * has become critical or has a further finding, a stale target is down, or the acknowledgement has ended.
    */
   readonly known?: KnownAlert | undefined;
   /** The lane of the incident that the alert will join, unless it becomes a part of a mass failure. */
@@ -212,6 +213,9 @@ export function knows(
     return problem.paused !== '';
   // A warning that has become critical is new. A critical problem that has improved gets a follow-up instead.
   if (told.severity !== severity) return severity === 'warning';
+  // A lack of results is put down to the failed agents, so the target's own failure is news.
+  const hasResult = problem.ended === null && problem.status === 'critical';
+  if (told.alert.status === 'stale' && hasResult && isFailingTarget(pass, told)) return false;
   // The receiver believes that somebody is working on the problem, which is no longer so.
   if (told.isAcknowledged && problem.ended === null && !pass.isAcknowledged(problem, known.incident.receiver))
     return false;

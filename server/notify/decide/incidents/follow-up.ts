@@ -7,7 +7,7 @@ import { earliest } from '../../now.ts';
 import { combinedLane, summaryLane } from '../../records/records.ts';
 import { commentLines, stillFailingText } from '../../word/context-text.ts';
 import { downMsOf } from '../../word/message-text.ts';
-import { changedWallMsOf } from '../alerts/details.ts';
+import { changedWallMsOf, isFailingTarget } from '../alerts/details.ts';
 import { isOpen, nextAlert, problemOf, stateOf } from '../alerts/states.ts';
 import { needsAttention } from '../alerts/update.ts';
 import { confirmedAlerts } from '../lost-history.ts';
@@ -223,10 +223,9 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
   // People are not reminded of what is acknowledged or in maintenance. A program may need the complete list.
   const listed = [...new Map(open.map((told) => [told.key, told])).values()].flatMap((told) => {
     if (!needsAttention(pass, receiver.name, told)) return receiver.isForPeople ? [] : told;
-    return {
-      ...told,
-      alert: withResult(told.alert, problemOf(pass, told), incident.kind),
-    };
+    const problem = problemOf(pass, told);
+    const status = isFailingTarget(pass, told) ? problem.status : told.alert.status;
+    return { ...told, alert: withResult({ ...told.alert, status }, problem, incident.kind) };
   });
   return notify(
     pass,

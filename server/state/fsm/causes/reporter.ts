@@ -26,7 +26,9 @@ export const reporter: ParentKind = {
     const jobs = reporters.flatMap((name) => jobsOf(state, name));
     return [
       ...jobs.flatMap((job) => checksOf(state, job, isOfSite)),
-      ...targetsOf(state, [node]).flatMap((target) => checksOf(state, target, !!onlyAgentOf(state, target))),
+      ...targetsOf(state, [node]).flatMap((target) =>
+        checksOf(state, target, hasOneRemoteHost(state, target)),
+      ),
     ];
   },
   cutsOff: true,
@@ -56,13 +58,17 @@ export function isUnchecked({ catalog, targetAgents }: CauseState, { node, check
 }
 
 /**
- * Whether the message about the failed agents of a stale target stands for that target. So it does for a remote
- * host, a site or the servers' link, whose targets are known to be cut off when it fails. For any other host,
- * that shows only after its message, when no agent has taken over.
+ * Whether the message about the failed agents of a stale target stands for that target. So it does for a single
+ * remote host, a site or the servers' link, whose targets are known to be cut off when it fails. For other hosts,
+ * that shows only after their messages, when no agent has taken over.
  */
 export function isCutOffWithAgents(state: CauseState, stale: Failure): boolean {
   const links = linksOf({ state }, stale);
-  return links.length === 1 || links.includes(serversLink) || onlyAgentOf(state, stale.node) !== undefined;
+  return links.length === 1 || links.includes(serversLink) || hasOneRemoteHost(state, stale.node);
+}
+
+function hasOneRemoteHost(state: CauseState, target: string): boolean {
+  return state.targetAgents.get(target)?.length === 1 && onlyAgentOf(state, target) !== undefined;
 }
 
 /** Returns the check of a target that became stale first. */

@@ -109,7 +109,7 @@ test.each([
   for (let cut = 0; cut < cuts; cut++) {
     stop('a');
     run.fleet.fail('a');
-    expect(await aboutWiki(45)).toEqual([]);
+    expect(await aboutWiki(45)).toEqual(cut === 0 ? ['ops: wiki has no new results'] : []);
     run.fleet.start('a');
     start('a');
     expect(await aboutWiki(3)).toEqual([]);
@@ -146,15 +146,19 @@ function manyTargets(start_period = '1m') {
 }
 
 test.each(['1m', '0s'])(
-  'many stale targets with start_period %s are not told during the first runs of their agent',
+  'many stale targets with start_period %s only recover during the first runs of their agent',
   async (period) => {
     const { run, start, stop, seconds } = await manyTargets(period);
     stop('a');
     run.fleet.fail('a');
-    await seconds(200);
+    const aboutSites = async (count: number) =>
+      (await seconds(count)).filter((line) => !/^ops: a /.test(line));
+    expect(await aboutSites(200)).toEqual(['ops: site-0, site-1, site-2 and 27 more have no new results']);
     run.fleet.start('a');
     start('a');
-    expect((await seconds(120)).filter((line) => !/^ops: a /.test(line))).toEqual([]);
+    expect(await aboutSites(120)).toEqual([
+      'ops: site-0, site-1, site-2 and 27 more have recovered after up to 3 min',
+    ]);
   },
 );
 

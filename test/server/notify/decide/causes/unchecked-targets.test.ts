@@ -17,7 +17,7 @@ function checkedFrom(hosts: Hosts): Teams {
   return run;
 }
 
-function setPrinter(run: Teams, status: 'passing' | 'stale'): void {
+function setPrinter(run: Teams, status: 'passing' | 'critical' | 'stale'): void {
   for (const { id } of printer.checks) {
     run.fleet.setTarget('printer', status, '', undefined, id);
     run.seconds(20);
@@ -36,6 +36,8 @@ test.each<[string, Hosts]>([
   ['its only host', { a: {} }],
   ['three hosts', { a: {}, b: {}, c: {} }],
   ['a remote host', { a: { site: '' } }],
+  ['two remote hosts', { a: { site: '' }, b: { site: '' } }],
+  ['a remote host and another host', { a: { site: '' }, b: {} }],
   ['a site', { a: { site: 'lisbon' } }],
   ['two sites', { a: { site: 'lisbon' }, b: { site: 'porto' } }],
 ])('after the messages about %s', (_, hosts) => {
@@ -60,5 +62,49 @@ test.each([
   run.seconds(30);
   setPrinter(run, 'stale');
   run.seconds(600);
+  expect(named(run)).toEqual(expected);
+});
+
+test('when two remote hosts fail at the same moment', () => {
+  const run = checkedFrom({ a: { site: '' }, b: { site: '' } });
+  for (const name of ['a', 'b']) run.fleet.fail(name);
+  run.seconds(30);
+  setPrinter(run, 'stale');
+  run.seconds(600);
+  expect(named(run)).toEqual(['ops', 'shop']);
+});
+
+test('the message about a site names each of 20 targets', () => {
+  const run = new Teams();
+  const names = Array.from({ length: 20 }, (_, at) => `printer-${at + 10}`);
+  run.fleet.addHost('a', { site: 'lisbon' });
+  run.fleet.applyFiles({ targets: names.map((name) => target(name)) });
+  run.write({ kind: 'targets.assign', moves: names.map((name) => [name, ['a']]) });
+  run.seconds(120);
+  run.fleet.failSite('lisbon');
+  run.seconds(60);
+  expect(
+    run
+      .messages()
+      .join()
+      .match(/printer-\d+/g),
+  ).toEqual(names);
+});
+
+test.each([
+  ['is notified if it turns out to be down', 'passing', ['ops', 'shop']],
+  ['is not notified again if it was down before', 'critical', []],
+] as const)('when its host returns, it %s', (_, before, expected) => {
+  const run = checkedFrom({ a: {} });
+  const set = (status: 'passing' | 'critical' | 'stale') => {
+    run.fleet.setTarget('printer', status);
+    run.seconds(300);
+  };
+  set(before);
+  run.fleet.fail('a');
+  set('stale');
+  run.messages();
+  run.fleet.start('a');
+  set('critical');
   expect(named(run)).toEqual(expected);
 });
