@@ -20,6 +20,13 @@ interface Parsed<Kind extends DefinitionKind> {
   readonly definition: AppliedDefinitions[Kind] | null;
 }
 
+const sourceKeys = Object.keys({
+  source: 0,
+  isRestricted: 0,
+  clusterZone: 0,
+  predatesSecrecy: 0,
+} satisfies Record<keyof SourceRow, 0>) as Array<keyof SourceRow>;
+
 const parsedRows = new WeakMap<SourceRow, Parsed<DefinitionKind>>();
 
 function parsedOf<Kind extends DefinitionKind>(kind: Kind, row: SourceRow): Parsed<Kind> {
@@ -29,6 +36,13 @@ function parsedOf<Kind extends DefinitionKind>(kind: Kind, row: SourceRow): Pars
     const definition = result.ok ? withExemptionOf(row, result.definition) : null;
     return { result, definition: definition && isRestricted ? restricted(definition as Target) : definition };
   }) as Parsed<Kind>;
+}
+
+/** Lets `row` use what was parsed of the row that it replaces, if both say the same. Returns `row`. */
+export function withParsedOf<Row extends SourceRow>(before: SourceRow | undefined, row: Row): Row {
+  const parsed = before && parsedRows.get(before);
+  if (parsed && sourceKeys.every((key) => before[key] === row[key])) parsedRows.set(row, parsed);
+  return row;
 }
 
 /** Like `parseAppliedDefinition`. Most of what `rollcall apply` submits is stored as it is, and so is parsed already. */

@@ -59,5 +59,5 @@ export function ownBytes(bytes: Uint8Array): Uint8Array {
 }
 
 function isContainer(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !(value instanceof Uint8Array);
+  return typeof value === 'object' && value !== null && !ArrayBuffer.isView(value);
 }

@@ -63,7 +63,7 @@ export function* restoreSnapshot(
   }
   for (const table of tables) {
     yield;
-    yield* (table.restore?.(change, saved, context) as Work<void> | undefined) ?? [];
+    yield* table.restore?.(change, saved, context) ?? [];
   }
   state.catalog.indexes.changeAll(change.index);
 }
@@ -92,9 +92,10 @@ export function* savedState(records: Iterable<StateRecord>): Work<State> {
  * Whether this snapshot record is used when an operator restores the snapshot. Records that only describe the
  * running cluster are ignored.
  */
-export function isRestored([kind]: StateRecord): boolean {
+export function isRestored([kind, row]: StateRecord): boolean {
   const known = recordKinds.get(kind);
-  return known?.table.restore !== null && known?.definition.isRestored !== false;
+  if (known?.table.restore === null || known?.definition.isRestored === false) return false;
+  return known?.definition.isRowRestored?.(row) ?? true;
 }
 
 /**

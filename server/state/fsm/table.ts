@@ -1,6 +1,7 @@
 /** What defines a table of the replicated state. The list of tables is in `tables.ts`. */
 
 import * as z from 'zod';
+import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import type { AclCommand, CatalogCommand } from '../../../proto/schema/command.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { boundedJson } from '../../../proto/schema/evidence.ts';
@@ -23,9 +24,14 @@ export interface Table<Name, Own, Used, Records, Commands> {
   readonly records: Records;
   /**
    * Merges a snapshot that an operator restores into `change.state`. It is null for a table that only
-   * describes the running cluster, and such a table is left out of operators' snapshots.
+   * describes the running cluster, and such a table is left out of operators' snapshots. With long loops
+   * it should be a generator, which pauses in them. It must not change a row in place, because the state from
+   * before the restore shares the rows, and is still being read.
    */
-  readonly restore: ((change: Change<Used>, saved: CoreState & Used, context: RestoreContext) => void) | null;
+  readonly restore:
+    | ((change: Change<Used>, saved: CoreState & Used, context: RestoreContext) => void)
+    | ((change: Change<Used>, saved: CoreState & Used, context: RestoreContext) => Work<void>)
+    | null;
   /** The commands that this table handles, by command kind. */
   readonly commands: Commands;
   /**
@@ -65,6 +71,8 @@ export interface RecordDefinition<Own, Row> {
    * restored.
    */
   readonly isRestored?: false;
+  /** Selects the rows for operators' snapshots, if a restore uses only some. Default: all. */
+  isRowRestored?(row: NoInfer<Row>): boolean;
 }
 
 /** The time of a command: Unix milliseconds, and the elapsed milliseconds of the cluster. */

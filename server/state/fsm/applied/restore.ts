@@ -10,6 +10,7 @@ import { definitionKinds, nodeMaintenance } from '../../../../proto/schema/const
 import type { Change } from '../change.ts';
 import type { CoreState } from '../core-state.ts';
 import type { EnrollmentState } from '../enrollment/state.ts';
+import { withParsedOf } from '../parsed-rows.ts';
 import { dropRemovedFleetChecks, putNode } from './commands.ts';
 import { newCronRun, rescheduled } from './cron-commands.ts';
 import { type AppliedRow, type AppliedState, cronCheckId, setAgents, setCronRun } from './state.ts';
@@ -31,7 +32,10 @@ export function* restoreApplied(
         (saved.cronRuns.has(name) && saved.catalog.check(name, cronCheckId) !== undefined)));
   for (const kind of definitionKinds) {
     const rows = [...saved.applied[kind].values()].filter(canRestore);
-    state.applied[kind] = new Map(rows.map((row) => [row.name, { ...row, revision: index }]));
+    const before = state.applied[kind];
+    state.applied[kind] = new Map(
+      rows.map((row) => [row.name, withParsedOf(before.get(row.name), { ...row, revision: index })]),
+    );
     if (rows.length > 0 || state.appliedRevision > 0) state.appliedRevision = index;
     for (const { name } of kind === 'fleet_checks' ? [] : rows) {
       const { address, meta, datacenter, title } = saved.catalog.node(name)!;

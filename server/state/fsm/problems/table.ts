@@ -58,6 +58,7 @@ export const problemsTable = defineTable({
       schema: problemRow,
       save: (state) => newestRows(state),
       load: storeRow,
+      isRowRestored: ({ ended }) => ended === null,
     },
     earlierProblem: {
       schema: problemRow,
