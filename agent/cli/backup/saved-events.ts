@@ -11,6 +11,7 @@ import type { Api } from '../http-api.ts';
 /** A backup is held in memory. The default of a million events needs a quarter of this. */
 const defaultBytesMax = 192 * 1024 * 1024;
 const pageEvents = 1_000;
+const packedPageEvents = 10_000;
 const idleTimeoutMs = 30_000;
 const lineFeed = 10;
 
@@ -23,9 +24,9 @@ export interface SavedEvents {
   readonly note: string;
 }
 
-/** The lines of consecutive events. */
+/** The lines of consecutive events, in gzip. */
 interface Page {
-  readonly lines: Uint8Array;
+  readonly bytes: Uint8Array;
   readonly count: number;
 }
 
@@ -41,6 +42,7 @@ export async function downloadEvents(
   const pages: Uint8Array[] = [];
   const total = countEvents(gaps, first, last);
   let [count, size, lacking, note] = [0, 0, '', ''];
+  let canPack = true;
   try {
     for (let end = last; end >= first;) {
       const gap = gapAt(gaps, end);
@@ -50,16 +52,18 @@ export async function downloadEvents(
       }
       // A request with `after=0` is not told that retention has removed events, so it reads only the first one.
       const floor = gaps.findLast(({ to }) => to < end)?.to ?? Math.min(1, end - 1);
-      const after = Math.max(end - pageEvents, first - 1, floor);
-      const page = await readPage(api, after, end);
-      // Higher levels take three times as long.
-      const bytes = gzipSync(page.lines, { level: constants.Z_BEST_SPEED });
-      size += bytes.length;
+      const after = Math.max(end - (canPack ? packedPageEvents : pageEvents), first - 1, floor);
+      const page: Page | null = await (canPack ? readPackedPage : readPage)(api, after, end);
+      if (page === null) {
+        canPack = false;
+        continue;
+      }
+      size += page.bytes.length;
       if (size > bytesMax) {
         note = `The backup has the newest ${count} of ${total} events, because it holds ${bytesMax / 2 ** 20} MiB of them.\n`;
         break;
       }
-      pages.push(bytes);
+      pages.push(page.bytes);
       count += page.count;
       // Retention has removed the older events since the snapshot was taken.
       if (page.count < end - after) break;
@@ -69,6 +73,23 @@ export async function downloadEvents(
     lacking = `${total - count} of ${total} events: ${messageOf(error)}`;
   }
   return { bytes: Buffer.concat(pages.reverse()), count, lacking, note };
+}
+
+/**
+ * Returns the events as the server has compressed them, which is several times as fast as `readPage`. Returns null
+ * after any failure, as with a server of the previous release. `readPage` then gets the events or finds the cause.
+ */
+async function readPackedPage(api: Api, after: number, end: number): Promise<Page | null> {
+  try {
+    const response = await api.download(
+      '/v1/snapshot/events',
+      { after: `${after}`, until: `${end}` },
+      idleTimeoutMs,
+    );
+    return { bytes: Buffer.concat(await response.toArray()), count: end - after };
+  } catch {
+    return null;
+  }
 }
 
 /**
@@ -83,7 +104,7 @@ async function readPage(api: Api, after: number, end: number, isRepeated = false
   const { Position: position } = JSON.parse(body.toString('utf8', lastLineStart));
   const lines = body.subarray(0, lastLineStart);
   if (position === end && countLines(lines) === end - after && !lines.includes('{"Gap":'))
-    return { lines, count: end - after };
+    return pageOf(lines, end - after);
   if (position < end) {
     // An agent that is stopping ends its answer early too. The next request then fails with that cause.
     if (!isRepeated) return readPage(api, after, end, true);
@@ -98,10 +119,12 @@ async function readPage(api: Api, after: number, end: number, isRepeated = false
     (record) => 'Offset' in record && record.Offset > removedTo && record.Offset <= end,
   );
   if (events.length < end - removedTo) throw new Error('the token may not read all events');
-  return {
-    lines: Buffer.from(events.map((event) => `${JSON.stringify(event)}\n`).join('')),
-    count: events.length,
-  };
+  return pageOf(events.map((event) => `${JSON.stringify(event)}\n`).join(''), events.length);
+}
+
+function pageOf(lines: Uint8Array | string, count: number): Page {
+  // Higher levels take three times as long.
+  return { bytes: gzipSync(lines, { level: constants.Z_BEST_SPEED }), count };
 }
 
 function countLines(bytes: Buffer): number {

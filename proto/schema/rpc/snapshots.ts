@@ -40,6 +40,13 @@ export const snapshotRpc = {
     | { bytes: Uint8Array }
   >(),
   /**
+   * Returns the events from `after + 1` to `until` as JSON lines in gzip, for a backup. `bytes` is null unless
+   * this server has all of them, and they fit into one answer.
+   */
+  'snapshot.events': call(z.object({ after: z.int().nonnegative(), until: z.int().positive() })).returns<{
+    bytes: Uint8Array | null;
+  }>(),
+  /**
    * One step of a restore. Chunks are numbered from 1, a step may be repeated, and only `finish` changes the
    * catalog. Rejects with NOT_FOUND if another restore has started, or if this one was idle for too long.
    */

@@ -30,6 +30,7 @@ const skipped: Array<[RegExp, string]> = [
   [/sso$|oidc|acl\/log|binding-rule\b(?!s)|auth-method\b(?!s)/, 'needs an identity provider'],
   [/^(GET|POST) \/v1\/notify\/ack|assets|logo/, 'needs the link of a message or page'],
   [/snapshot\/(upload|restore)/, 'a part of rollcall snapshot restore'],
+  [/snapshot\/events/, 'a part of rollcall backup'],
   [/check\/repair/, 'waits for a failure'],
   [/problems\/retire/, 'needs a service that has been down for a minute'],
   [/apply\/for-page|status\/settings$/, 'the same work as PUT /v1/apply'],

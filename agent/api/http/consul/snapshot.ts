@@ -37,6 +37,14 @@ export const snapshotRoutes = defineRoutes(noSchemas, {
     answer: 'application/x-gzip',
     handler: save,
   },
+  'GET /v1/snapshot/events': {
+    summary:
+      'Returns a range of the event log as JSON lines in gzip, for a backup. The status is 404 if the server lacks one of these events, or if they take more than 4 MiB. `/v1/events` can still have them then.',
+    access: 'acl:write',
+    query: { after: 'The offset before the first event.', until: 'The offset of the last event.' },
+    answer: 'application/x-gzip',
+    handler: events,
+  },
   'PUT /v1/snapshot': {
     summary: 'Replaces the state of the servers with the snapshot in the request body.',
     access: 'acl:write',
@@ -64,6 +72,14 @@ async function save(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResp
     // is incomplete.
     await pipeline(archive, response).catch(() => response.destroy());
   });
+}
+
+async function events(request: ApiRequest, { rpc }: RouteContext): Promise<ApiResponse> {
+  const [after, until] = [request.count('after', 0) ?? 0, request.count('until', 1) ?? 0];
+  if (until <= after) throw new ExpectedError('BAD_REQUEST', 'Invalid until: it must be higher than after');
+  const { bytes } = await rpc.call('snapshot.events', { after, until });
+  if (bytes === null) throw new ExpectedError('NOT_FOUND', 'this server cannot return these events at once');
+  return stream({ 'Content-Type': 'application/x-gzip' }, async (response) => void response.end(bytes));
 }
 
 async function* bytesOf(

@@ -6,6 +6,7 @@ import { iterateSliced, runSliced, runStep, startRead } from '../../../../proto/
 import { snapshotBytes } from '../../../../proto/runtime/store/snapshot-file.ts';
 import { isCompressedPiece } from '../../../../proto/runtime/store/snapshot-piece.ts';
 import { type RestoreComparison, snapshotRpc } from '../../../../proto/schema/rpc/snapshots.ts';
+import { packEvents } from '../../../events/packed-events.ts';
 import { compareForRestore } from '../../../leader/restore-changes.ts';
 import { timeAt } from '../../../state/fsm/availability/read.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
@@ -14,7 +15,7 @@ import { clientIndex } from '../../../state/fsm/events/skipped-indexes.ts';
 import { checkedPiece, isRestored } from '../../../state/fsm/restore-snapshot.ts';
 import { captureState, encodeState } from '../../../state/fsm/snapshot.ts';
 import type { State } from '../../../state/fsm/state.ts';
-import { defineMethods, idempotentWrite, type MethodRequest } from '../method.ts';
+import { defineMethods, idempotentWrite, localRead, type MethodRequest } from '../method.ts';
 import { uploadOf } from './snapshot-upload.ts';
 
 type Save = RpcStreams['snapshot.save'];
@@ -28,6 +29,13 @@ export const snapshotMethods = defineMethods(snapshotRpc, {
     runsOn: ({ stale }) => (stale ? 'any' : 'leader'),
     readBarrier: 'consistent',
     handle: (_, request, signal) => save(request, signal),
+  },
+  'snapshot.events': {
+    access: 'acl:write',
+    ...localRead,
+    handle: async ({ after, until }, { context, consensus }) => ({
+      bytes: await packEvents(consensus.events, context.clock, after, until),
+    }),
   },
   'snapshot.restore': {
     access: 'acl:write',

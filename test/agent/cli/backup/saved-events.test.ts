@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { downloadEvents, eventsIn } from '../../../../agent/cli/backup/saved-events.ts';
 import type { Api } from '../../../../agent/cli/http-api.ts';
@@ -10,6 +11,8 @@ const all = [...range(1, 1_500), ...range(9_001, 11_500)];
 const Output = 'one\u2028line\n';
 
 interface Server {
+  /** `/v1/snapshot/events` has the events after this offset. Default: none, as in the previous release. */
+  readonly packsAfter?: number;
   /** Retention has removed the events up to here since the snapshot. */
   readonly trimmedTo?: number;
   /** The disk has lost the events up to here. */
@@ -22,6 +25,7 @@ interface Server {
 
 /** Answers like `/v1/events`. The server has written a further event since the snapshot. */
 async function saved({
+  packsAfter = Infinity,
   trimmedTo = 0,
   lostTo = 0,
   mayRead = () => true,
@@ -29,7 +33,15 @@ async function saved({
   bytesMax,
 }: Server) {
   let requests = 0;
-  const download = async (_: string, query: Record<string, string>) => {
+  const download = async (path: string, query: Record<string, string>) => {
+    if (path === '/v1/snapshot/events') {
+      if (Number(query.after) < packsAfter) throw new Error('not found');
+      const events = range(Number(query.after) + 1, Number(query.until)).map((Offset) => ({
+        Offset,
+        Output,
+      }));
+      return Readable.from([gzipSync(events.map((event) => `${JSON.stringify(event)}\n`).join(''))]);
+    }
     const [after, limit] = [Number(query.after), Number(query.limit)];
     if (++requests > stopsAt) throw new Error('connection refused');
     if (requests === stopsAt || after < lostTo)
@@ -55,6 +67,8 @@ async function saved({
 
 test.each<[string, Server, number, string]>([
   ['has all, around a gap', {}, 0, ''],
+  ['compresses all itself', { packsAfter: 0, stopsAt: 0 }, 0, ''],
+  ['compresses only the newer ones, because it has joined later', { packsAfter: 2_000 }, 0, ''],
   ['removes old events meanwhile', { trimmedTo: 700 }, 700, ''],
   ['removes its very first events meanwhile', { trimmedTo: 20 }, 20, ''],
   ['has lost old events', { lostTo: 100 }, 500, '500 of 4000 events: no running server has event 2'],

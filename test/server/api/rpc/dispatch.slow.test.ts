@@ -273,6 +273,7 @@ const table: { [M in RpcMethod]: [allowed: Who[], params: ParamsOf<M>] } = {
   'silence.put': [[...operators, 'agent'], { silence }],
   'silence.remove': [operators, { id: 'of another' }],
   'snapshot.compare': [managers, { id: 'x' }],
+  'snapshot.events': [managers, { after: 0, until: 1 }],
   'snapshot.read': [
     servers,
     { meta: { index: 1, term: 1, membership: membershipOf([]), membershipIndex: 0 }, position: 0 },

@@ -1,9 +1,10 @@
+import { gunzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { encode } from '../../../../../proto/encoding/codec.ts';
 import type { CatalogCommand } from '../../../../../proto/schema/command.ts';
 import { StateBuilder } from '../../../../../server/state/fsm/snapshot.ts';
 import { TestCluster, type TestServer, until } from '../../../cluster.ts';
-import { saveSnapshot } from '../../../snapshots.ts';
+import { restoreSnapshot, saveSnapshot } from '../../../snapshots.ts';
 import { operatorSettings } from '../../../state/fsm/operator-settings.ts';
 
 function external(name: string): CatalogCommand {
@@ -116,6 +117,25 @@ test('invalid pieces are rejected before they enter the Raft log', async () => {
   await expect(until(cluster, restoreAt(leader, { ...first, id: 'other' }))).rejects.toMatchObject({
     code: 'NOT_FOUND',
   });
+});
+
+test('the events of a backup come whole or not at all', async () => {
+  const cluster = new TestCluster('events');
+  const leader = await cluster.grow(1);
+  for (const name of ['db-1', 'db-2']) await write(cluster, leader, external(name));
+  const { last } = leader.consensus.events;
+  await until(cluster, restoreSnapshot(leader.rpc, 'r', await savedAt(cluster, leader)));
+  await write(cluster, leader, external('after-the-gap'));
+  const packed = async (after: number, end: number) =>
+    (await until(cluster, leader.rpc.call('snapshot.events', { after, until: end }))).bytes;
+  const lines = String(gunzipSync((await packed(1, last))!))
+    .trimEnd()
+    .split('\n');
+  expect(lines.map((line) => JSON.parse(line))).toEqual(
+    leader.events.filter(({ Offset }) => Offset > 1 && Offset <= last),
+  );
+  const newest = leader.consensus.events.last;
+  expect([await packed(1, newest), await packed(newest - 1, newest + 1)]).toEqual([null, null]);
 });
 
 const everything = {
