@@ -125,7 +125,11 @@ class Judge {
   #followReceivers(): void {
     for (const action of this.#history.actions) {
       if (action.atS !== this.#truth.nowS || !('receiver' in action) || 'thing' in action) continue;
-      this.#last.delete(action.receiver);
+      // The message about a group leaves out a flapping member that passes at that moment.
+      const isGroup = action.what === 'gets another destination' && this.#programOf(action.receiver)?.groupS;
+      const known = this.#last.get(action.receiver);
+      for (const name of known?.keys() ?? [])
+        if (!isGroup || !this.#hasFailedOften(name)) known!.delete(name);
       for (const text of this.#missing.keys())
         if (text.startsWith(`${action.receiver} `)) this.#missing.delete(text);
     }
@@ -416,7 +420,10 @@ class Judge {
     // A line in a warning is no message of a route.
     const isNews =
       saysDown(told) && (before === undefined || !saysDown(before) || before.title.startsWith('Waiting: '));
-    if (kind === 'repeat' && isNews) check(rules.isTrue, `but was never told that ${name} is critical`);
+    // A reminder that the former destination has refused goes to the new one, just before the problem itself.
+    const wasRefusedThere = this.#refusalOf(receiver, retryS) !== undefined && this.#hasJustChanged(receiver);
+    if (kind === 'repeat' && isNews && !wasRefusedThere)
+      check(rules.isTrue, `but was never told that ${name} is critical`);
     if (kind === 'flapping' && before === undefined && !this.#hasFailedOften(name))
       check(rules.told, 'as the first message, without three failures');
     if (kind === 'flapping' && this.#programOf(receiver)?.hearsEveryChange)
@@ -524,7 +531,7 @@ class Judge {
     }
     if (!selected.some((each) => truth.selects(program, each) || truth.selects(program, each, toldWithinS)))
       return 'without a route';
-    const isNewThere = truth.changesOf(receiver).length > truth.changesOf(receiver, toldWithinS).length;
+    const isNewThere = this.#hasJustChanged(receiver);
     if (
       program.escalatedFrom &&
       name === thing.name &&
@@ -594,6 +601,10 @@ class Judge {
         rules.uptime,
         `${website.name} ${own?.how ?? 'works'}, but counts as ${status || 'unknown'}`,
       );
+  }
+
+  #hasJustChanged(receiver: string): boolean {
+    return this.#truth.changesOf(receiver).length > this.#truth.changesOf(receiver, toldWithinS).length;
   }
 
   #programOf(receiver: string): Program | undefined {
