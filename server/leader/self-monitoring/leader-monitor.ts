@@ -118,15 +118,27 @@ export function startLeaderMonitor(
   return { delivery, heartbeatError: () => heartbeatError, withFailures };
 }
 
+/** A warning would otherwise wait for a removed receiver for ever, and skip a later receiver of that name. */
+async function giveUpRemoved({ state, propose, notify }: LeaderContext): Promise<void> {
+  // The notifier keeps the row of a receiver that is only missing in the files of this server.
+  const isRemoved = (name: string) =>
+    notify.config()?.receivers.every((each) => each.name !== name) && !state().notify.receivers.has(name);
+  for (const { offset, receivers } of [...state().serverWarnings.values()])
+    for (const { name, sent } of receivers)
+      if (sent < 2 && isRemoved(name)) await propose({ kind: 'warning.sent', offset, name, sent: 2 });
+}
+
 async function recordWarnings(leader: LeaderContext, found: readonly WarningDraft[]): Promise<void> {
   const { state, propose, logger } = leader;
+  await giveUpRemoved(leader);
   for (const { kind, subject, offset, output, receivers } of openWarnings(state())) {
     const current = found.find((each) => each.kind === kind && each.subject === subject);
     const isOtherDifference = kind === 'config' && current?.output !== '' && current?.output !== output;
     if (current === undefined || isOtherDifference) await propose({ kind: 'warning.end', offset });
     // A draft without a text only keeps its warning open, and does not know the receivers.
     else if (current.output !== '') {
-      for (const name of current.receivers.filter((name) => receivers.every((each) => each.name !== name)))
+      const isKnown = (name: string) => receivers.some((each) => each.name === name && each.sent < 2);
+      for (const name of current.receivers.filter((each) => !isKnown(each)))
         await propose({ kind: 'warning.sent', offset, name, sent: 0 });
     }
   }

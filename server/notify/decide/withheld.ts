@@ -81,7 +81,9 @@ export function* notificationsOf(
       if (delivery === 'rejected') rejecting.add(receiver);
     }
     const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;
-    for (const { name, sent } of warning?.receivers ?? []) (sent > 0 ? notified : waiting).add(name);
+    // While a warning is open, only a removed receiver is marked as finished.
+    for (const { name, sent } of warning?.receivers ?? [])
+      if (sent < 2) (sent > 0 ? notified : waiting).add(name);
     // The leader may not have cleared the rows of a removed receiver yet.
     for (const name of [...notified, ...waiting]) {
       if (!configured.has(name)) notified.delete(name);

@@ -243,12 +243,14 @@ export class LongPlay {
   /** No program refuses messages, so nothing waits for one that is removed. */
   #removalSteps(action: Action): Step[] {
     if (action.what !== 'is removed') return [];
+    // An open warning about the servers notes that nothing more is sent to the receiver.
+    const givenUp = JSON.stringify({ name: action.receiver, sent: 2 });
     const search = () => {
       // The lists of acknowledgements and of the last 100 notifications are history, which newer rows push out.
       const left = viewState(this.#state).records.find(
         ([kind, row]) =>
           !['acknowledgement', 'recentNotification'].includes(kind) &&
-          new RegExp(`["/]${action.receiver}["/]`).test(JSON.stringify(row)),
+          new RegExp(`["/]${action.receiver}["/]`).test(JSON.stringify(row).replace(givenUp, '')),
       );
       if (left === undefined) return;
       const text = `at ${Math.round(this.#nowS)} s, ${action.receiver} is still in ${JSON.stringify(left)}`;

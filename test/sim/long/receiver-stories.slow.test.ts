@@ -53,6 +53,17 @@ test.each<[string, Partial<History>, Record<string, string>]>([
     { shop: 'firing resolved' },
   ],
   [
+    'a program is removed, and added again, while the chat on duty is broken',
+    {
+      actions: [
+        { atS: 1_300, what: 'is removed', receiver: 'tickets' },
+        { atS: 2_100, what: 'is added again', receiver: 'tickets' },
+      ],
+      teams: { ofShop: [], refusals: [{ receiver: 'ops', fromS: 990, toS: 3_000 }] },
+    },
+    { tickets: 'firing firing resolved' },
+  ],
+  [
     'a program is removed, and added again',
     {
       actions: [
