@@ -92,6 +92,8 @@ export class Dispatcher {
   #loadedIndex = 0;
   /** The requests in flight, each with its attempt in the queues of the present decider. */
   readonly #sending = new Set<{ attempt: Attempt }>();
+  /** See `Deliveries.takeOver`. */
+  readonly #repeated = new Set<number>();
   /** Cluster time at which the current wait of `#loop` ends. */
   #wakeClusterMs = 0;
 
@@ -232,7 +234,9 @@ export class Dispatcher {
       },
       this.#now(),
     );
-    for (const request of this.#sending) request.attempt = this.#decider.deliveries.takeOver(request.attempt);
+    if (this.#sending.size === 0) this.#repeated.clear();
+    for (const request of this.#sending)
+      request.attempt = this.#decider.deliveries.takeOver(request.attempt, this.#repeated);
   }
 
   /** A receiver that may have been corrected gets a new queue, so that it is tried again at once. */

@@ -193,12 +193,16 @@ export class Deliveries {
   }
 
   /** Continues an attempt that earlier `Deliveries` have begun. Returns the attempt to pass to `settle`. */
-  takeOver(attempt: Attempt): Attempt {
+  takeOver(attempt: Attempt, repeated: Set<number>): Attempt {
     // A failure that is on its way to an earlier destination stays queued for the new one, whatever the answer.
-    // The result matches no queued notification.
+    // The result matches no queued notification. That happens once, which `repeated` remembers, or else a series
+    // of new destinations would keep the same notifications at the front of the queue.
     const { queued, places = [] } = attempt;
-    if (reportsFailures(queued) && !reachesAll(places, this.receivers.get(queued.receiver)))
+    const isMisdirected = reportsFailures(queued) && !reachesAll(places, this.receivers.get(queued.receiver));
+    if (isMisdirected && !repeated.has(queued.sequence)) {
+      repeated.add(queued.sequence);
       return { ...attempt, queued: { ...queued, sequence: -1 } };
+    }
     // The receiver may have a new name.
     const own = this.outboxes.get(attempt.queued.receiver);
     for (const outbox of own ? [own] : attempt.isRefresh ? [] : this.outboxes.values()) {

@@ -172,6 +172,17 @@ test('a receiver that is removed from the files of several servers is deleted wi
   expect([...incidents.values()].map(({ receiver }) => receiver).sort()).toEqual(['(events)', 'new']);
 });
 
+test('a slow receiver whose URL keeps changing gets through its queue, and the last URL gets the failure', async () => {
+  const leader = new Leader();
+  leader.answerAfter(2_000);
+  leader.write(setCheck('shop', 'critical'));
+  await leader.stream(15, changeUrl);
+  expect(leader.receivers.take()).toEqual(['ops firing 1: shop/up', 'ops firing 1: shop/up']);
+  expect(leader.task.mayHaveWaiting('ops')).toBe(false);
+  await leader.clock.settleFor(10_000);
+  expect(leader.receivers.take()).toEqual([expect.stringMatching(/^ops firing \d: shop\/up$/)]);
+});
+
 test('a pause that a receiver has asked for ends only with a change of that receiver', async () => {
   const leader = new Leader();
   leader.receivers.answer = () => ({ kind: 'retry', reason: 'HTTP 429', afterMs: 60_000 });
