@@ -6,13 +6,14 @@
 import type { StoredValue } from '../../proto/runtime/host.ts';
 import { withConsulMeaning } from '../../proto/schema/consul-meaning.ts';
 import type { CheckDefinition, ServiceDefinition } from '../../proto/schema/definitions.ts';
+import { fromSavedForm, type SavedApiCheck, savedFormOf } from './saved-api-check.ts';
 
 /** `default` is the unchanged `checks.yaml` of the package, and `file` any other configuration file. */
 export type Source = 'file' | 'api' | 'fleet' | 'default';
 
 export interface ApiRegistrations {
   readonly services: readonly ServiceDefinition[];
-  readonly checks: readonly CheckDefinition[];
+  readonly checks: readonly SavedApiCheck[];
   /** Ids of the checks that were registered with a token that had `node:write`. */
   readonly byNodeWriter?: readonly string[];
 }
@@ -39,7 +40,7 @@ export class Registrations {
     const { services, checks, byNodeWriter } = stored.read() ?? { services: [], checks: [] };
     this.#byNodeWriter = new Set(byNodeWriter);
     for (const definition of services) this.#services.set(definition.id, { definition, source: 'api' });
-    for (const definition of checks.map(withConsulMeaning))
+    for (const definition of checks.map(fromSavedForm).map(withConsulMeaning))
       this.#setCheck(definition, 'api', this.#byNodeWriter.has(definition.id));
   }
 
@@ -175,7 +176,7 @@ export class Registrations {
     this.#isDue = false;
     this.#stored.write({
       services: fromApi(this.#services),
-      checks: fromApi(this.#checks),
+      checks: fromApi(this.#checks).map(savedFormOf),
       byNodeWriter: [...this.#byNodeWriter],
     });
   }
