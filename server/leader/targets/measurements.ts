@@ -17,7 +17,7 @@ import type { LeaderContext } from '../context.ts';
 
 /** How long a scrape waits for the agents. Prometheus gives up after 10 s by default. */
 const waitMs = 1_500;
-/** For how long an answer is used if the next one is late, as on a slow link. */
+/** For how long an answer is used if the next one is late or fails, so that its series do not come and go. */
 const answerAgeMsMax = 300_000;
 const concurrentCallsMax = 32;
 /** Keeps each request within the limit for calls between servers, and each answer quick to decode. */
@@ -35,21 +35,27 @@ export class TargetMeasurements {
   readonly #leader: Leader;
   /** The last answer of each agent. */
   readonly #answers = new Map<string, Answer>();
-  /** Scrapes share one round of questions, which goes on when they stop waiting. */
-  #round: Promise<void> | null = null;
+  /** The agents that are being asked. That goes on when the scrapes stop waiting. */
+  readonly #asked = new Set<string>();
+  /** Scrapes at the same time share their questions and their list. */
+  #reading: Promise<MeasuredCheck[]> | null = null;
 
   constructor(leader: Leader) {
     this.#leader = leader;
   }
 
-  async read(): Promise<MeasuredCheck[]> {
-    const { clock } = this.#leader;
-    this.#round ??= this.#askAll().finally(() => {
-      this.#round = null;
+  read(): Promise<MeasuredCheck[]> {
+    this.#reading ??= this.#read().finally(() => {
+      this.#reading = null;
     });
+    return this.#reading;
+  }
+
+  async #read(): Promise<MeasuredCheck[]> {
+    const { clock } = this.#leader;
     const late = Promise.withResolvers<void>();
     const timer = clock.after(waitMs, late.resolve);
-    await Promise.race([this.#round, late.promise]).finally(() => timer.cancel());
+    await Promise.race([this.#askAll(), late.promise]).finally(() => timer.cancel());
     return runSliced(clock, this.#list());
   }
 
@@ -96,9 +102,12 @@ export class TargetMeasurements {
     });
     await runSliced(this.#leader.clock, assigned);
     for (const agent of this.#answers.keys()) if (!idsByAgent.has(agent)) this.#answers.delete(agent);
-    const queue = idsByAgent.entries();
+    // An agent that is slow to answer an earlier scrape must not keep the others from being asked.
+    const due = [...idsByAgent].filter(([agent]) => !this.#asked.has(agent));
+    for (const [agent] of due) this.#asked.add(agent);
+    const queue = due.values();
     const work = async () => {
-      for (const [agent, ids] of queue) await this.#ask(agent, ids);
+      for (const [agent, ids] of queue) await this.#ask(agent, ids).finally(() => this.#asked.delete(agent));
     };
     await Promise.all(Array.from({ length: concurrentCallsMax }, work));
   }
@@ -120,7 +129,6 @@ export class TargetMeasurements {
       this.#answers.set(node, { atMs: clock.nowMs(), results });
     } catch (error) {
       if (!isExpected(error)) throw error;
-      this.#answers.delete(node);
     }
   }
 }

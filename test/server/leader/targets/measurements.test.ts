@@ -58,13 +58,23 @@ test('the values come from an agent that agrees with the status, and end with a 
   expect(await scrape()).toEqual([]);
 });
 
-test('a late answer serves the next scrape, until the agent cannot be reached', async () => {
+test('a late answer serves the next scrapes, for five minutes at most', async () => {
   const agent: Agent = { status: 'passing', durationMs: 20, delayMs: 4_000 };
   const { scrape } = leaderOf({ agent });
   expect(await scrape()).toEqual([['passing', undefined]]);
   expect(await scrape()).toEqual([['passing', 20]]);
   Object.assign(agent, { delayMs: 0, isUnreachable: true });
+  expect(await scrape()).toEqual([['passing', 20]]);
+  for (let count = 0; count < 20; count++) await scrape();
   expect(await scrape()).toEqual([['passing', undefined]]);
+});
+
+test('a slow agent does not keep the values of another from changing', async () => {
+  const quick = { status: 'passing', durationMs: 20 };
+  const { scrape } = leaderOf({ quick, slow: { status: 'passing', durationMs: 99, delayMs: 60_000 } });
+  expect(await scrape()).toEqual([['passing', 20]]);
+  quick.durationMs = 30;
+  expect(await scrape()).toEqual([['passing', 30]]);
 });
 
 test.each([undefined, 7])(
