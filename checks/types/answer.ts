@@ -1,5 +1,6 @@
 /** Compares what a port has sent with the `expect` of a `tcp` or `udp` check, and shows it safely. */
 import { isUtf8 } from 'node:buffer';
+import { escapedBytes } from '../../proto/parse/byte-escapes.ts';
 import { redactor } from '../../proto/secrets/redact.ts';
 import { replaceControlChars } from '../../proto/text/control-chars.ts';
 import { beginningOf } from '../../proto/text/shorten.ts';
@@ -8,11 +9,12 @@ import { type CheckResult, critical, passing, type RunContext } from './check-ty
 
 const answerBytesMax = 65_536;
 const shownLengthMax = 200;
+const shownBytesMax = 100;
 /** Up to this sum of compared bytes, the whole answer is compared again after each of its pieces. */
 const comparedBytesMax = 262_144;
 
 export interface Dialogue {
-  readonly send?: string | undefined;
+  readonly send?: Buffer | undefined;
   readonly expect: string;
 }
 
@@ -42,6 +44,12 @@ export class Answer {
     return this.#comparedBytes < comparedBytesMax || this.#bytes > 1.25 * this.#bytesWhenCompared;
   }
 
+  /** Whether the answer is the whole greeting of a mail server, which now waits for a command. */
+  get isSmtpGreeting(): boolean {
+    const text = Buffer.concat(this.#pieces).toString('latin1');
+    return /^220[ -]/.test(text) && text.includes('SMTP') && /(?:^|\n)220 [^\n]*\n$/.test(text);
+  }
+
   add(piece: Uint8Array): void {
     if (this.isFull) return;
     this.#pieces.push(piece.subarray(0, answerBytesMax - this.#bytes));
@@ -63,11 +71,13 @@ export class Answer {
   /** Whether these bytes match by themselves. */
   async matchesBytes(bytes: Uint8Array): Promise<boolean> {
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-    // In a binary answer, `\xff` stands for that byte.
-    const texts = isUtf8(buffer) ? [buffer.toString()] : [buffer.toString(), buffer.toString('latin1')];
+    // In the second text each byte is one character, so that `\xff` matches that byte.
+    const texts = [buffer.toString(), buffer.toString('latin1')];
+    // A binary answer has the byte of a line break only by chance, so `.` matches that too.
+    const expression = `${isBinary(buffer) ? '(?ms)' : '(?m)'}${this.#dialogue.expect}`;
     // Most protocols end a line with CR LF, but `$` matches only before LF.
     for (const text of new Set(texts.flatMap((each) => [each, each.replaceAll('\r\n', '\n')])))
-      if (await matchesExpression(`(?m)${this.#dialogue.expect}`, text, this.#context.timeoutMs)) return true;
+      if (await matchesExpression(expression, text, this.#context.timeoutMs)) return true;
     return false;
   }
 
@@ -89,18 +99,28 @@ export class Answer {
 
   /** Returns the start of the answer as one line, without control characters and without what was sent. */
   #quoted(): string {
-    const { send = '' } = this.#dialogue;
+    const send = this.#dialogue.send?.toString() ?? '';
     const { redact = (text: string) => text } = this.#context;
     // A server may quote one line or one word of the request, and any of them may be a password.
     const parts = [
       send,
       ...[/[\r\n]/, /\s/, /[\s\p{Cc}"'=:,;&]/u].flatMap((separator) => send.split(separator)),
     ];
-    const text = redact(redactor(parts)(Buffer.concat(this.#pieces).toString()));
+    const bytes = Buffer.concat(this.#pieces);
+    const text = redact(redactor(parts)(bytes.toString()));
+    // Secrets are found only in the text, so the bytes are shown only if it has none.
+    if (isBinary(bytes) && text === bytes.toString()) {
+      const shown = bytes.subarray(0, shownBytesMax);
+      return `"${escapedBytes(shown)}${shown.length < bytes.length ? '…' : ''}"`;
+    }
     const start = beginningOf(text, shownLengthMax);
     const asEscape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
     return replaceControlChars(JSON.stringify(start === text ? text : `${start}…`), asEscape);
   }
+}
+
+function isBinary(bytes: Buffer): boolean {
+  return bytes.includes(0) || !isUtf8(bytes);
 }
 
 export const silenceUntilTimeout = { text: 'no answer before the timeout', isTimeout: true } as const;

@@ -20,8 +20,8 @@ export async function expressionFailures(
 ): Promise<Failure[]> {
   const failures: Failure[] = [];
   const fail = (text: string) => failures.push({ status: 'critical', text });
-  if (url !== undefined && !(await matchesUrl(url, last.href, timeoutMs)))
-    fail(`URL is ${last.shown}, expected "${url.pattern}"`);
+  const wrongUrl = url && (await urlFailure(url, last, timeoutMs));
+  if (wrongUrl) fail(wrongUrl);
   // An incomplete body is a failure of its own.
   if (bodyExpressions === undefined || response.bodyError) return failures;
   const body = bodyText(response);
@@ -37,13 +37,29 @@ export async function expressionFailures(
 }
 
 /** Compares the URL as a browser shows it: without a password, and without the parameter of `cache_bust`. */
-async function matchesUrl(
+async function urlFailure(
   { pattern, isExpression }: NonNullable<HttpAssertion['url']>,
-  href: string,
+  { href, shown }: LastUrl,
   timeoutMs: number,
-): Promise<boolean> {
+): Promise<string | null> {
   const { origin, pathname, search } = new URL(href);
-  const rest = pathname + search.replace(/[?&]rollcall_cache_bust=[\d-]+$/, '');
-  if (isExpression) return matchesExpression(pattern, origin + rest, timeoutMs);
-  return matchesStars(pattern, origin + rest) || (rest === '/' && matchesStars(pattern, origin));
+  const query = search.replace(/[?&]rollcall_cache_bust=[\d-]+$/, '');
+  // `/app` must not match the `//app` of `https://app.example/login`.
+  const start = /^\^?\/(?!\/)/.test(pattern) ? '' : origin;
+  const matches = (rest: string) =>
+    isExpression ? matchesExpression(pattern, start + rest, timeoutMs) : matchesWhole(pattern, origin, rest);
+  const text = `URL is ${shown}${query && ' with a query'}, expected "${pattern}"`;
+  if (!(await matches(pathname + query))) return text;
+  // A login page has the wanted URL in its query, as in `/login?next=/cart`.
+  const isAboutQuery = isExpression ? /=|\\\?|\[\?/.test(pattern) : /[=?]/.test(pattern);
+  if (query === '' || isAboutQuery || (await matches(pathname))) return null;
+  return `${text} before the query`;
+}
+
+function matchesWhole(pattern: string, origin: string, rest: string): boolean {
+  // A URL has several spellings, such as with `:443` or with letters that are not percent-encoded.
+  const spellings = [pattern, URL.parse(pattern)?.href ?? pattern];
+  return spellings.some(
+    (each) => matchesStars(each, origin + rest) || (rest === '/' && matchesStars(each, origin)),
+  );
 }

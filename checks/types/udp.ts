@@ -5,6 +5,7 @@
  */
 
 import { formatAddress } from '../../proto/parse/address.ts';
+import { bytesOfEscaped } from '../../proto/parse/byte-escapes.ts';
 import { type DatagramSocket, type Dialer, NetworkError } from '../../proto/runtime/check-host.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import type { SpecOf } from '../../proto/schema/definitions.ts';
@@ -22,7 +23,8 @@ type UdpClock = Pick<Clock, 'nowMs' | 'after'>;
 export function udpCheck(dialer: Dialer, clock: UdpClock): CheckType<SpecOf<'udp'>> {
   return {
     async run(spec, context) {
-      const { target, ipVersion, send, expect } = spec;
+      const { target, ipVersion, expect } = spec;
+      const send = bytesOfEscaped(spec.send ?? '');
       const title = `UDP connect ${formatAddress(target)}`;
       const request = { target, ipVersion, timeoutMs: context.timeoutMs, signal: context.signal };
       if (expect === undefined) {
@@ -36,7 +38,7 @@ export function udpCheck(dialer: Dialer, clock: UdpClock): CheckType<SpecOf<'udp
       const exchange = async (socket: DatagramSocket): Promise<CheckResult> => {
         const answer = new Answer({ send, expect }, context);
         answers.push(answer);
-        await askUntilMatch(socket, Buffer.from(send ?? ''), answer, clock, context);
+        await askUntilMatch(socket, send, answer, clock, context);
         return answer.passed(title, clock.nowMs() - startedAtMs);
       };
       return dialer.exchangeDatagrams(request, exchange).catch((error: unknown) => {

@@ -195,13 +195,16 @@ export interface Dialer {
   tcp(
     request: TcpRequest,
   ): Promise<{ readonly certificate: CertificateFacts | null; readonly isMysql?: true }>;
-  /** Connects, sends the text if there is one, lets `read` read the answer, and closes. */
+  /**
+   * Connects, sends `send` if there is one, lets `read` read the answer, and closes. `read` may return a text to
+   * send before that.
+   */
   talk(
-    request: DialRequest & { readonly send?: string | undefined },
-    read: (next: NextPiece) => Promise<void>,
+    request: DialRequest & { readonly send?: Uint8Array | undefined },
+    read: (next: NextPiece) => Promise<string | undefined>,
   ): Promise<void>;
   /** Sends a datagram, by default an empty one, and waits for a response; false if none arrives. */
-  udp(request: Omit<DialRequest, 'tls'> & { readonly send?: string | undefined }): Promise<boolean>;
+  udp(request: Omit<DialRequest, 'tls'> & { readonly send?: Uint8Array | undefined }): Promise<boolean>;
   /**
    * Runs `exchange` on each IP address that the request's host resolves to, until one attempt succeeds. An
    * exchange is aborted if the port is closed or the timeout expires.

@@ -26,6 +26,7 @@ import {
   scalar,
 } from './source-tree.ts';
 import { reportDuplicate, requireWithinLimits, Unreadable } from './tree-limits.ts';
+import { keepSentBytes } from './yaml-bytes.ts';
 import { readYaml } from './yaml-document.ts';
 import { reportYamlMistakes } from './yaml-mistakes.ts';
 
@@ -84,6 +85,7 @@ function parseAny(top: Place, text: string, problems: Problems, keepSpelling: bo
     if (advice || at === document.errors.length - 1) throw new Unreadable(placeAt(error.pos[0]), message);
     problems.error(placeAt(error.pos[0]), [], message);
   }
+  keepSentBytes(document, text);
   if (keepSpelling) restoreSpelling(document);
   else if (isMap(document.contents)) reportYamlMistakes(document, text, placeAt, problems);
   return new Walk(document, placeAt, problems).located(document.contents, [], 0);

@@ -43,14 +43,15 @@ export function hostDialer(lookup: Lookup): Dialer {
     talk: (request, read) =>
       dial(request, 'tcp', async (signal) => {
         const socket = await connect(request, lookup, signal);
+        let lastText: string | undefined;
         try {
           const next = chunksOf(socket, signal);
           if (request.send !== undefined) socket.write(request.send);
-          await read(
+          lastText = await read(
             request.send === undefined && request.tls === null ? answeringMysql(socket, next, signal) : next,
           );
         } finally {
-          await closeCleanly(socket, undefined, signal);
+          await closeCleanly(socket, lastText, signal);
         }
       }),
     udp: (request) => dial(request, 'udp', (signal) => sendDatagram(request, lookup, signal)),
@@ -152,7 +153,7 @@ export async function connect(
  * response nor an error arrives before the timeout.
  */
 async function sendDatagram(
-  { target, ipVersion, send = '' }: UdpRequest & { readonly send?: string | undefined },
+  { target, ipVersion, send = new Uint8Array() }: UdpRequest & { readonly send?: Uint8Array | undefined },
   lookup: Lookup,
   signal: LightAbortSignal,
 ): Promise<boolean> {
@@ -175,7 +176,7 @@ async function sendDatagram(
 function sendTo(
   { address, family }: Address,
   port: number,
-  text: string,
+  datagram: Uint8Array,
   signal: LightAbortSignal,
 ): Promise<true> {
   return new Promise((resolve, reject) => {
@@ -190,7 +191,7 @@ function sendTo(
     const onAbort = () => finish(() => reject(signal.reason));
     socket.once('error', (error) => finish(() => reject(error)));
     socket.once('message', () => finish(() => resolve(true)));
-    socket.once('connect', () => socket.send(text, (error) => error && socket.emit('error', error)));
+    socket.once('connect', () => socket.send(datagram, (error) => error && socket.emit('error', error)));
     signal.addEventListener('abort', onAbort, { once: true });
     socket.connect(port, address);
   });

@@ -97,7 +97,7 @@ export const assertion = z
       .string()
       .optional()
       .describe(
-        'Pattern for the whole URL after all redirects, such as "https://shop.example/*"; * matches any text. A value that does not begin with `http://`, `https://` or `*` is a regular expression (RE2), such as "^https://".',
+        'What the URL after all redirects has to match: a whole URL such as "https://shop.example/*", in which * matches any text, or a regular expression (RE2) such as "^https://" or "/cart$".',
       ),
     json: z
       .record(z.string(), expectation)
@@ -218,20 +218,16 @@ function expressionsOf(key: string, given: string | string[] | undefined, refuse
 }
 
 /**
- * As a regular expression, `https://shop.example/*` would also match the URL of a login page that has this URL
- * in its query. So what is written like a URL has to match the whole URL.
+ * As a regular expression, `https://shop.example/` would match every page of that site, and also its login page.
+ * So what is written like a URL, and has no sign of a regular expression, has to match the whole URL.
  */
 function urlPatternOf(pattern: string, refuse: Refuse): NonNullable<HttpAssertion['url']> {
-  const key = ['assert', 'url'];
-  if (!/^(?:http[s*]?:\/\/|\*)/.test(pattern))
-    return { pattern: expressionField(key, pattern, refuse), isExpression: true };
-  // In `https://shop.*/`, the star may well stand for the rest of the name.
-  if (looksLikeExpression(pattern.replace(/(?<=\w)\.\*/g, '')))
-    refuse(
-      key,
-      'looks like a regular expression, which has to begin with ^ here. Otherwise, * matches any text',
-    );
-  return { pattern, isExpression: false };
+  const isExpression =
+    !/^(?:http[s*]?:\/\/.|\*)/i.test(pattern) ||
+    looksLikeExpression(pattern) ||
+    /\\|[)\]]\?|(?:\$|\/\?)$/.test(pattern);
+  if (isExpression) expressionField(['assert', 'url'], pattern, refuse);
+  return { pattern, isExpression };
 }
 
 function limitsOf(

@@ -65,7 +65,7 @@ function dialogueMistake(
       'passes without an answer, and so also while the host is down: add send and expect, or allow_silence: true if no answer is fine';
     return { key: 'udp', message, isRefused: true, isAboutSilence: true };
   }
-  if (/\\[rn]/.test(send) && !/[\r\n]/.test(send))
+  if (/\\[rn]/.test(send) && !/[\r\n]|\\x0[ad]/i.test(send))
     return {
       key: 'send',
       message: 'has \\r or \\n, which YAML turns into a line break only in double quotes',

@@ -133,7 +133,7 @@ const dialogueKeys = {
     .string()
     .optional()
     .describe(
-      'Text to send at once, in UTF-8. No line break is added, so write "PING\\r\\n" in double quotes. rollcall treats the text as a secret.',
+      'Text to send at once, in UTF-8. No line break is added, so write "PING\\r\\n" in double quotes. `\\xff` stands for that byte. rollcall treats the text as a secret.',
     ),
   expect: z
     .string()

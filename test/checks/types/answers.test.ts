@@ -50,6 +50,10 @@ test.each<[string, string[], string]>([
   ['^OK$', ['OK', ' not\r\n'], 'the answer is "OK not'],
   ['grün', ['gr\xc3', '\xbcn'], 'matches'],
   ['^\\xff\\xfd', ['\xff\xfd\x18'], 'matches'],
+  ['\\A\\xc3\\xbc', ['\xc3\xbc'], 'matches'],
+  ['\\A\\x24.{3}', ['\x24\0\n\x01'], 'matches'],
+  ['^220.*ESMTP', ['220 mail\nESMTP'], 'the answer is'],
+  ['\\A\\x24', ['\xe4\0RATE'], 'the answer is "\\xe4\\x00RATE"'],
   ['.*', [], 'the connection was closed without an answer'],
   ['ok', ['\x1b[2J\xe2\x80\xae\n'], '"\\u001b[2J\\u202e\\n"'],
   ['ok', ['a'.repeat(70_000), 'ok'], '…", expected "ok" in its first 64 KiB'],
@@ -81,6 +85,41 @@ test('tcp: the output has no word of what was sent', async () => {
   const tcp = await at(tcpServer(inPieces(["-ERR unknown command, with args 'tulip garden'\r\n"])));
   const { output } = await run({ tcp, send: 'AUTH "tulip garden"\r\n', expect: 'OK' });
   expect(output).toContain("with args '(hidden) (hidden)'");
+});
+
+test('send has the bytes of its escapes, and other characters in UTF-8', async () => {
+  const keys = { send: '\\xe3\0ü\\x5cx00', expect: '^e300c3bc5c783030\\n' };
+  const inHex = (bytes: Buffer) => Buffer.from(`${bytes.toString('hex')}\n`);
+  const tcp = await at(tcpServer((socket) => socket.on('data', (bytes: Buffer) => socket.end(inHex(bytes)))));
+  expect(await run({ tcp, ...keys })).toMatchObject({ status: 'passing' });
+  expect(await run({ udp: await at(udpServer(inHex)), ...keys })).toMatchObject({ status: 'passing' });
+});
+
+test('tcp: a binary answer shows no word of what was sent either', async () => {
+  const tcp = await at(tcpServer((socket) => socket.on('data', (bytes) => socket.end(bytes))));
+  const { output } = await run({ tcp, send: '\\x00admin\\x00grünkohl\\x00', expect: 'OK' });
+  expect(output).toContain('(hidden)');
+  expect(output).not.toMatch(/admin|kohl/);
+});
+
+test('tcp: the output says if a text without a line break gets no answer', async () => {
+  const { output } = await run({ tcp: await at(tcpServer()), send: 'PING', expect: 'PONG' }, 200);
+  expect(output).toContain('no line break');
+});
+
+test.each([
+  ['220 mail ESMTP Postfix\r\n', 'QUIT\r\n'],
+  ['220-mail ESMTP\r\n220 ready\r\n', 'QUIT\r\n'],
+  ['220-mail ESMTP\r\n', ''],
+  ['220 printer\r\n', ''],
+])('tcp: after the greeting %j, the check sends %j', async (greeting, sent) => {
+  const received = Promise.withResolvers<string>();
+  const server = tcpServer((socket) => {
+    socket.write(greeting);
+    received.resolve(socket.toArray().then((pieces) => pieces.join('')));
+  });
+  expect(await run({ tcp: await at(server), expect: '^220' })).toMatchObject({ status: 'passing' });
+  expect(await received.promise).toBe(sent);
 });
 
 test('udp: the answer has to match, and a lost request is repeated', async () => {
@@ -117,19 +156,37 @@ test.each<[object, string, string]>([
 });
 
 test.each([
-  ['/', 'http://127.0.0.1:*/', 'passing'],
+  ['/', 'http://localhost:*/', 'passing'],
   ['/old', '*/new', 'passing'],
   ['/old', '/new$', 'passing'],
-  ['/private', '*/private', 'passing'],
+  ['/', 'http://localhost:PORT', 'passing'],
+  ['/old', 'http://localhost:PORT/', 'critical'],
+  ['/old', 'http://LOCALHOST:PORT/new', 'passing'],
+  ['/old', 'http://', 'passing'],
+  ['/old', 'http://localhost:\\d+/(new|old)', 'passing'],
+  ['/old', 'http://localhost:PORT/n.*', 'passing'],
+  ['/old', 'http://localhost:PORT/new/?', 'passing'],
+  ['/old', 'http://localhost:PORT/$', 'critical'],
+  ['/old', '^/new$', 'passing'],
+  ['/old', '/local', 'critical'],
+  ['/private', '/login', 'passing'],
+  ['/private', '/login$', 'critical'],
+  ['/private', '/login\\?next', 'passing'],
+  ['/private', '*/login?*', 'passing'],
+  ['/private', '/private', 'critical'],
+  ['/private', '.*/private$', 'critical'],
+  ['/private', '*/private', 'critical'],
+  ['/private', 'http://shop/.*', 'critical'],
   ['/private', 'http://shop/*', 'critical'],
   ['/old', '^https://', 'critical'],
-])('http: after %s, assert.url %s is %s', async (path, url, status) => {
+])('http: after %s, assert.url %s is %s', async (path, pattern, status) => {
   const to: Record<string, string> = { '/old': '/new', '/private': '/login?next=http://shop/private' };
-  const server = httpServer((request, response) => {
+  const port = await httpServer((request, response) => {
     const location = to[request.url!.split('?')[0]!];
     response.writeHead(location ? 302 : 200, location ? { location } : {}).end();
   });
-  const result = await run({ http: `http://${await at(server)}${path}`, cache_bust: true, assert: { url } });
+  const url = pattern.replace('PORT', String(port));
+  const result = await run({ http: `http://localhost:${port}${path}`, cache_bust: true, assert: { url } });
   expect(result.status).toBe(status);
   expect(result.output).not.toContain('next=');
 });

@@ -120,3 +120,16 @@ test('infinite numbers and binary values are errors', () => {
     'a.yaml:4:4: error: not valid YAML: Unresolved tag: !date',
   ]);
 });
+
+test.each([
+  [String.raw`"\xe3\x00\r\n"`, '\\xe3\0\r\n'],
+  [String.raw`'\xe3'`, '\\xe3'],
+  [String.raw`"\\xe3 ü \u00fc"`, '\\xe3 ü ü'],
+  ['!!binary AATSXC8=', String.raw`\x00\x04\xd2\x5c/`],
+  ['!!binary "/w=="', '\\xff'],
+])('send: %s keeps its bytes', (written, send) => {
+  expect(parse(`send: ${written}\nname: "\\xfc"`)).toMatchObject({
+    plain: { send, name: 'ü' },
+    problems: [],
+  });
+});
