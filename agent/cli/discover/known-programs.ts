@@ -22,11 +22,10 @@ export interface Program {
   readonly name: string;
   /** Matches the name of the process, followed by a space and its command line. */
   readonly process: RegExp;
-  /**
-   * The keys of a `tcp` check, which is tried before the scripts. Only for a program that neither logs nor counts
-   * such a connection by default. sshd, Postfix, Dovecot and vsftpd log each one.
-   */
+  /** The keys of a `tcp` check, which is tried before the scripts. */
   readonly dialogue?: { readonly send?: string; readonly expect: string };
+  /** The interval of that check, which is long if the program logs each connection. Default: `20s`. */
+  readonly interval?: string;
   /** The first that passes is proposed. */
   readonly scripts: readonly Script[];
   /** Matches the program of each script that checks this program, also of one that a person has written. */
@@ -40,26 +39,16 @@ const noAnswer = 'the connection was refused, or closed without an answer';
 const address = '-h HOST -p PORT';
 
 /**
- * Returns a script that runs `steps`, and passes if `test` holds for their `$out` and their exit `$code`. It
+ * Returns a script that runs `line`, and passes if `test` holds for its `$out` and its exit `$code`. It
  * gets the words of `line` as `$0` and as arguments, not as code.
  */
-function bash(name: string, line: string, test: string, steps = '"$0" "$@"'): string[] {
+function bash(name: string, line: string, test: string): string[] {
   const passes = `[[ ${test} ]] && echo '${name} answers' && exit`;
   const fails = `[[ $out ]] || out='${noAnswer}'; echo "$out"; exit $((code ? code : 2))`;
-  return ['bash', '-c', `out=$({ ${steps}; } 2>&1); code=$?; ${passes}; ${fails}`, ...line.split(' ')];
+  return ['bash', '-c', `out=$({ "$0" "$@"; } 2>&1); code=$?; ${passes}; ${fails}`, ...line.split(' ')];
 }
 
-/** Returns a script whose `steps` talk to the program on descriptor 3. */
-function dialog(name: string, client: string, steps: string, answer: string): string[] {
-  return bash(
-    name,
-    `${client} ${address}`,
-    `$out =~ ^(${answer})`,
-    `{ exec 3<>"/dev/tcp/$2/$4"; } 2>/dev/null && ${steps}`,
-  );
-}
-
-/** Like `dialog`, at a Unix socket, which bash cannot open. MySQL's refusals have a header of 7 bytes. */
+/** Returns a script that talks to the program at a Unix socket, which bash cannot open. MySQL's refusals have a header of 7 bytes. */
 function socketDialog(name: string, answer: string, request = ''): string[] {
   const code = [
     String.raw`use IO::Socket; $s = IO::Socket::UNIX->new($p = pop) or die "cannot connect to $p: $!\n"`,
@@ -84,9 +73,6 @@ const mysqlGreeting = (name: string, comment: string): Script => ({
   comments: [comment, queryAdvice, ofMysql(name.toLowerCase())],
 });
 const mysqlClients = /^(mariadb|mariadb-admin|mysql|mysqladmin|check_mysql)$/;
-const greetAndQuit = String.raw`grep -m 1 '^... ' <&3 && printf 'QUIT\r\n' >&3`;
-/** A mail server logs each connection. */
-const ofMail = { interval: '2m' };
 
 const programs: readonly Program[] = [
   {
@@ -158,7 +144,10 @@ const programs: readonly Program[] = [
   {
     name: 'Postfix',
     process: /^master \S*\/postfix\//,
-    scripts: [{ args: dialog('Postfix', 'smtp', greetAndQuit, '220'), ...ofMail }],
+    // With the space, the check waits for the last line of the greeting, after which it may say QUIT.
+    dialogue: { expect: '^220 ' },
+    interval: '2m',
+    scripts: [],
     clients: /^(check_)?smtp$/,
     defaultPort: 25,
     tls: ['smtp', undefined],
@@ -166,7 +155,9 @@ const programs: readonly Program[] = [
   {
     name: 'Dovecot',
     process: /^dovecot /,
-    scripts: [{ args: dialog('Dovecot', 'mailbox', 'head -n 1 <&3', '[*].OK|[+]OK|220'), ...ofMail }],
+    dialogue: { expect: '^([*] OK|[+]OK|220 )' },
+    interval: '2m',
+    scripts: [],
     clients: /^(mailbox|check_imap)$/,
     defaultPort: 143,
     tls: ['imap', 'pop3', undefined],
@@ -175,11 +166,10 @@ const programs: readonly Program[] = [
     name: 'sshd',
     // The title of a session is `sshd: USER`, and its ports are forwarded to other programs.
     process: /^sshd?\.socket |^sshd (.*\[listener\]|\S*sshd( |$))/,
-    // ssh-keyscan prints nothing at its own timeout, so that of the check comes first.
-    scripts: ['ed25519', 'ecdsa', 'rsa'].map((type) => ({
-      args: bash('sshd', `ssh-keyscan -T 20 -t ${type} -p PORT -- HOST`, '$code = 0'),
-      interval: '5m',
-    })),
+    // Without a greeting of the client, sshd logs an error.
+    dialogue: { send: 'SSH-2.0-rollcall\r\n', expect: '^SSH-' },
+    interval: '5m',
+    scripts: [],
     clients: /^(ssh-keyscan|check_ssh)$/,
     defaultPort: 22,
   },

@@ -5,7 +5,7 @@ import { proposeCertificates, type Served } from './certificates.ts';
 import { findPortCheck, findScript } from './existing-checks.ts';
 import type { Program, Script } from './known-programs.ts';
 import type { CheckKeys } from './probes.ts';
-import { firstPassing, type Section } from './proposals.ts';
+import { firstPassing, type Proposal, type Section } from './proposals.ts';
 import { addressesOf, portsOf, type Server } from './servers.ts';
 
 const tlsPorts = [465, 993, 995];
@@ -48,9 +48,10 @@ async function proposeAnswer(section: Section, program: Program) {
   const answered = existing.filter(({ spec }) => spec.type === 'tcp' && (spec.tls || spec.expect));
   const check = findScript(existing, program, server) ?? findPortCheck(answered, server);
   if (check !== undefined) return file.covered(name, check);
-  const candidates = new Map<CheckKeys, Script | undefined>();
-  for (const address of program.dialogue ? plainAddressesOf(server) : [])
-    candidates.set({ tcp: formatAddress(address), ...program.dialogue }, undefined);
+  const candidates = new Map<CheckKeys, Pick<Proposal, 'interval' | 'comments'>>();
+  const { dialogue, interval } = program;
+  for (const address of dialogue ? plainAddressesOf(server) : [])
+    candidates.set({ tcp: formatAddress(address), ...dialogue }, { interval });
   const lacksScripts = !allowsScripts && candidates.size === 0 && program.scripts.length > 0;
   if (lacksScripts) file.note('It needs a script, but enable_local_script_checks is false.');
   for (const script of allowsScripts ? program.scripts : [])
@@ -61,7 +62,7 @@ async function proposeAnswer(section: Section, program: Program) {
     }
   // A mail server may have only ports with TLS from the start.
   for (const address of addressesOf(server).filter(({ port }) => tlsPorts.includes(port)))
-    candidates.set({ tcp: formatAddress(address), ...handshakeKeys }, program.scripts[0]);
+    candidates.set({ tcp: formatAddress(address), ...handshakeKeys, ...dialogue }, { interval });
   const { keys, firstFailure } = await firstPassing(probes, [...candidates.keys()]);
   if (keys !== undefined) return file.add({ ...candidates.get(keys), name, keys, rootOf: server });
   const why = server.delaysLogins ? 'each run is a failed login for connection_control' : 'no socket is safe';

@@ -24,10 +24,10 @@ test('a mail server has a check of its own, on which one for each certificate de
     dependsOn: [{ check }],
   });
   expect(checks).toMatchObject([
-    { name: 'Postfix', spec: { type: 'script' }, intervalMs: 120_000 },
+    { name: 'Postfix', spec: { type: 'tcp', expect: '^220 ' }, intervalMs: 120_000 },
     certificate('postfix', 25),
     certificate('postfix', 587),
-    { name: 'Dovecot', spec: { type: 'tcp' } },
+    { name: 'Dovecot', spec: { type: 'tcp', tls: {}, expect: expect.any(String) }, intervalMs: 120_000 },
     certificate('dovecot', 993),
   ]);
   expect((await discover(servers, probes)).ids).toEqual([]);
@@ -96,7 +96,6 @@ test.each([
   ['mariadbd', 'MariaDB', 'a.sock', 'c\0\0\0\n5.5.5-10', '\x17\0\0\0\xff\x10\x04Too many connections', ''],
   ['mysqld', 'MySQL', 'mysqlx.sock', '\x05\0\0\0\x0b\x08\x05\x1a\0', '', ''],
   ['postgres', 'PostgreSQL', '.s.PGSQL.5432', 'N', '', '\0\0\0\x08\x04\xd2\x16\x2f'],
-  ['dovecot', 'Dovecot', '', '* OK Dovecot ready.\r\n', '* BYE Disconnected\r\n', ''],
 ])(
   'the script for %s logs in nowhere, and says that %s answers or why not',
   async (process, name, file, good, bad, sent) => {
@@ -106,11 +105,10 @@ test.each([
       socket.on('error', () => {}).on('data', (data) => (received = data.toString('latin1')));
       if (sent === '') reply(socket);
       else socket.once('data', () => reply(socket));
-    }).listen(file ? { path: `${folder}/${file}` } : { host: '127.0.0.1', port: 0 });
+    }).listen(`${folder}/${file}`);
     onTestFinished(() => void listener.close());
     await once(listener, 'listening');
-    const place = file ? { listeners: [], unixSockets: [`${folder}/${file}`] } : {};
-    const server = serverOf(process, (listener.address() as AddressInfo).port, place);
+    const server = serverOf(process, 0, { listeners: [], unixSockets: [`${folder}/${file}`] });
     const { runAgain } = await discover([server], { ...real, certificate: async () => undefined });
     const run = () => runAgain(name.toLowerCase());
     expect(await run()).toMatchObject({ status: 'passing', output: `${name} answers\n` });
@@ -124,7 +122,9 @@ test.each([
 );
 
 test.each([
-  ['exim4', 'exim', '220 mail ESMTP Exim\r\n', '421 Too many concurrent SMTP connections\r\n', ''],
+  ['exim4', 'exim', '220 mail ESMTP Exim\r\n', '421 Too many concurrent SMTP connections\r\n', 'QUIT\r\n'],
+  ['dovecot', 'dovecot', '* OK Dovecot ready.\r\n', '* BYE Disconnected\r\n', ''],
+  ['sshd', 'sshd', 'SSH-2.0-OpenSSH_9.2p1\r\n', 'Exceeded MaxStartups\r\n', 'SSH-2.0-rollcall\r\n'],
   [
     'redis-server',
     'redis',
@@ -138,16 +138,16 @@ test.each([
   let [answer, received] = [good, ''];
   const listener = createServer((socket) => {
     socket.on('error', () => {}).on('data', (data) => (received = String(data)));
-    if (sent === '') socket.end(answer);
-    else socket.once('data', () => socket.end(answer));
+    if (/redis|memcached/.test(id)) socket.once('data', () => socket.end(answer));
+    else socket.write(answer, () => answer === bad && socket.end());
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void listener.close());
   await once(listener, 'listening');
   const server = serverOf(process, (listener.address() as AddressInfo).port);
-  const { runAgain } = await discover([server], real);
+  const { runAgain } = await discover([server], { ...real, certificate: async () => undefined });
   expect(await runAgain(id)).toMatchObject({ status: 'passing' });
   expect(received).toBe(sent);
-  expect((await discover([server], real)).ids).toEqual([]);
+  expect((await discover([server], healthy())).ids).toEqual([]);
   answer = bad;
   expect(await runAgain(id)).toMatchObject({
     status: 'critical',
