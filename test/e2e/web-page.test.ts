@@ -455,6 +455,7 @@ targets: [{name: blog, checks: [{id: home, http: "${server.url}/ui", interval: 1
       .click();
     await page.getByText(/^200 OK in \d+ ms/).waitFor();
     await page.getByText(/^checked .* ago, every 1 s$/).waitFor();
+    await page.locator('.phases li', { hasText: /^Wait for the first byte.* ms$/ }).waitFor();
 
     // A real site takes long to fail, so the page is told that the website is a failed site.
     const nodes = '**/v1/lists/nodes?*';
