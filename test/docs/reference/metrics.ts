@@ -27,7 +27,7 @@ export async function metricsPage(): Promise<string> {
     metricTable(cluster),
     '## Checks of websites and devices',
     'The leader reports the three `rollcall_check_` metrics of the last table for every check of a target, with the name of the target as `node`. The status is the one in the catalog. The duration and the values are from the newest run of one agent, if possible of one that agrees with that status.',
-    'During a scrape, the leader asks the agents, and waits up to 1.5 seconds for them. From an agent on a slower link, it uses the answer to the scrape before. A check has only its status while it is stale, or while none of its agents answers.',
+    'During a scrape, the leader asks the agents, and waits up to 1.5 seconds for them. If an answer is late or fails, it uses the last one for up to five minutes. A check has only its status while it is stale, or while it has no such answer from a live agent.',
     '## Values of an `http` check',
     'These are the labels `name` of `rollcall_check_value`. The times have the unit `s`.',
     table(
