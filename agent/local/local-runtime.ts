@@ -192,9 +192,9 @@ export class LocalRuntime {
       saved: store.value('repairs'),
       plannedUntil: store.value('planned-until'),
       services: this.services,
-      askParents: (check) =>
+      askParents: (question) =>
         rpc()
-          .call('check.parents', { node: config.nodeName, check }, { timeoutMs: 1_000 })
+          .call('check.parents', { node: config.nodeName, ...question }, { timeoutMs: 1_000 })
           .catch(() => null),
       askPlannedUntil: () =>
         rpc()

@@ -137,6 +137,9 @@ export const stoppingMs = 3_000;
  */
 export const afterParentMs = 30_000;
 
+/** What has worked for this long after its parent has failed does not fail with that parent. */
+export const sameFailureMs = 15 * 60_000;
+
 /**
  * If a remote agent needs this long to report a failure, its link may have been down. The agent then runs the
  * check again, and the servers wait for the result.

@@ -84,7 +84,7 @@ export interface HttpContext {
   readonly rpc: Rpc;
   readonly local: LocalServices;
   readonly works: Pick<MaintCommands, 'report' | 'find'>;
-  readonly repairs: Pick<Repairs, 'begin' | 'end'>;
+  readonly repairs: Pick<Repairs, 'begin' | 'end' | 'overdueAttemptOf'>;
   readonly cronReports: Pick<CronReports, 'submit'>;
   readonly savedFeeds: Pick<StoredValue<SavedFeeds>, 'read' | 'write'>;
   /** Returns the state of this agent's connections to the servers. Null on a server. */

@@ -11,6 +11,7 @@ import { HttpError } from '../http-api.ts';
 import { findProgramError } from '../parent-shell.ts';
 import { agentOf, printerOf, type RepairOptions } from '../repair/agent-requests.ts';
 import { type AttemptProcess, startAttempt } from '../repair/attempt-process.ts';
+import { orphanKiller } from '../repair/orphaned-command.ts';
 import { readState, serviceOf } from '../repair/service.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 
@@ -56,6 +57,7 @@ async function repair(check: string, argv: readonly string[], options: RepairOpt
   const ask = agentOf(check, options, io, signal);
   const say = printerOf(check, io);
   const service = serviceOf(argv);
+  const killOrphan = orphanKiller(check, ask);
   let hasAnswered = false;
   while (!signal.aborted) {
     try {
@@ -64,8 +66,12 @@ async function repair(check: string, argv: readonly string[], options: RepairOpt
         hasAnswered = true;
         await say('watching');
       }
-      const answer = await ask({ ServiceState: service && (await readState(service)) });
+      const answer = await ask({
+        ServiceNames: service?.names,
+        ServiceState: service && (await readState(service)),
+      });
       const { Run, Detail, Attempt: id, Node, Service, Output } = answer;
+      void say(await killOrphan(answer)).catch(() => {});
       if (!Run) {
         await say(Detail);
         continue;

@@ -76,7 +76,7 @@ export function hasOtherGroup(pid: number): boolean {
  * Reads /proc/PID/stat, see proc_pid_stat(5). If there is no such file, `state` is '' and the numbers are
  * NaN.
  */
-function readStat(pid: string) {
+export function readStat(pid: string) {
   let text = '';
   try {
     text = readFileSync(`/proc/${pid}/stat`, 'latin1');

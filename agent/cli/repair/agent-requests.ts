@@ -24,7 +24,8 @@ export function agentOf(check: string, options: RepairOptions, io: Io, signal: A
 export function printerOf(check: string, io: Pick<Io, 'print'>): (text: string) => Promise<void> {
   let printed = '';
   return async (text) => {
-    if (text !== printed && text !== '') await io.print(`${stripControlChars(`${check}: ${text}`)}\n`);
+    if (text === printed || text === '') return;
     printed = text;
+    await io.print(`${stripControlChars(`${check}: ${text}`)}\n`);
   };
 }

@@ -24,7 +24,7 @@ const ask = agentOf(check, options, io, new AbortController().signal);
 
 const service = serviceOf(argv);
 if (service !== undefined) await allowStart(service);
-const command = await RunningCommand.start(argv, input).catch(messageOf);
+const command = await RunningCommand.start({ check, id }, argv, input).catch(messageOf);
 if (typeof command === 'string') await report({ Outcome: 'could not be started', Output: command });
 else await supervise(command);
 process.exit(0);
@@ -37,7 +37,7 @@ async function supervise(command: RunningCommand): Promise<void> {
     return;
   }
   // Without an answer the command stays, because it may be the service itself.
-  if ((await report({ IsOverdue: true, Output })) === 'kill') command.kill();
+  if ((await report({ IsOverdue: true, Output })) === 'kill') await command.kill();
 }
 
 async function report(end: object): Promise<'kill' | 'leave'> {

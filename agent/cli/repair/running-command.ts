@@ -11,9 +11,10 @@ import { secretsInCheck, secretsInTrace } from '../../../proto/secrets/secrets.t
 import { escapeControlChars } from '../../../proto/text/control-chars.ts';
 import { helperEnv } from '../cron-jobs/job-process.ts';
 import { exitStatusOf, requireProgram } from '../parent-shell.ts';
+import { type AttemptName, findCommand, killGroup, markedEnv, markScript } from './command-mark.ts';
 
 /** Gives the command its input through a real pipe, with which `/dev/stdin` works. */
-const commandScript = `${requireProgram}; ${outliveSignals}; exec 9>&2 2>/dev/null; cat | (exec "$@" 2>&9 9>&-)`;
+const commandScript = `${requireProgram}; ${outliveSignals}; exec 9>&2 2>/dev/null; cat | (exec /bin/sh -c '${markScript}' "$0" "$@" 2>&9 9>&-)`;
 /**
  * Copies the output to where `rollcall repair` prints, and to descriptor 3. A service that still has the pipe would die at its
  * next write without a reader. So this goes on reading after both have closed, until the last writer has ended.
@@ -27,12 +28,14 @@ const lateOutputMs = 500;
 export class RunningCommand {
   /** Resolves with the exit status. */
   readonly ended: Promise<number>;
+  readonly #name: AttemptName;
   readonly #argv: readonly string[];
   readonly #shell: ChildProcess;
   readonly #outputClosed: Promise<unknown>;
   #last = Buffer.alloc(0);
 
-  private constructor(argv: readonly string[], shell: ChildProcess, output: Readable) {
+  private constructor(name: AttemptName, argv: readonly string[], shell: ChildProcess, output: Readable) {
+    this.#name = name;
     this.#argv = argv;
     this.#shell = shell;
     this.ended = exitStatusOf(shell);
@@ -43,7 +46,7 @@ export class RunningCommand {
   }
 
   /** Rejects with the error of the system if no process can be started. `input` is passed as JSON. */
-  static async start(argv: readonly string[], input: object): Promise<RunningCommand> {
+  static async start(name: AttemptName, argv: readonly string[], input: object): Promise<RunningCommand> {
     const pipe = await createPipe();
     const relay = spawn('/bin/sh', ['-c', relayScript, 'output-relay'], {
       stdio: [pipe?.reader ?? 'pipe', process.stderr.fd, 'ignore', 'pipe'],
@@ -56,6 +59,7 @@ export class RunningCommand {
     // With its own process group, the command can be killed together with its children.
     const shell = spawn('/bin/sh', ['-c', commandScript, 'rollcall', ...argv], {
       stdio: ['pipe', output, output],
+      env: markedEnv(name),
       detached: true,
     });
     await once(shell, 'spawn');
@@ -63,7 +67,7 @@ export class RunningCommand {
     else for (const end of [pipe.reader, pipe.writer]) closeSync(end);
     // Escape control characters, because the command may print its input to a terminal.
     shell.stdin!.on('error', () => {}).end(`${escapeControlChars(JSON.stringify(input))}\n`);
-    return new RunningCommand(argv, shell, relay.stdio[3] as Readable);
+    return new RunningCommand(name, argv, shell, relay.stdio[3] as Readable);
   }
 
   /** Returns the end of what the command has printed, without the secrets that only this process knows. */
@@ -78,13 +82,11 @@ export class RunningCommand {
     return hideUrlPasswords(hideOwnSecrets(redact(printed, isCut ? /^/g : undefined)));
   }
 
-  /** Does nothing if the command has ended meanwhile, because its process id may have been used again. */
-  kill(): void {
-    if (this.#shell.exitCode !== null || this.#shell.signalCode !== null) return;
-    try {
-      process.kill(-this.#shell.pid!, 'SIGKILL');
-    } catch {
-      // The process group has already ended.
-    }
+  async kill(): Promise<void> {
+    // The command may have a process group of its own, as `timeout` has.
+    const command = await findCommand(this.#name);
+    if (command !== undefined) killGroup(command.groupId);
+    // If the shell has ended meanwhile, its process id may have been used again.
+    if (this.#shell.exitCode === null && this.#shell.signalCode === null) killGroup(this.#shell.pid!);
   }
 }

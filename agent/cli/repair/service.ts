@@ -94,6 +94,9 @@ export function stateOfContainers(inspected: string, nowWallMs: number): Service
   return newest(
     (JSON.parse(inspected) as InspectedContainer[]).map(({ State, RestartCount }): ServiceState => {
       if (State.Status === 'restarting') return { state: 'pending', ageMs: 0, isAutomatic: true };
+      // Podman shows these while somebody restarts or replaces the container.
+      if (['stopping', 'created', 'initialized'].includes(State.Status))
+        return { state: 'pending', ageMs: 0, isAutomatic: false };
       if (State.Status !== 'running') return { state: 'stopped', ageMs: 0, isAutomatic: false };
       const ageMs = Math.max(0, nowWallMs - Date.parse(State.StartedAt));
       return { state: 'started', ageMs, isAutomatic: RestartCount > 0 };

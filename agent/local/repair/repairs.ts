@@ -17,7 +17,7 @@ import { durationText } from '../../../proto/time/duration.ts';
 import type { LocalServices } from '../local-services.ts';
 import type { LocalState } from '../local-state.ts';
 import { endText } from './end-text.ts';
-import { Parents } from './parents.ts';
+import { Parents, type ParentsQuestion } from './parents.ts';
 import { type ServiceState, StartPeriods } from './start-periods.ts';
 
 export interface RepairLimits {
@@ -36,6 +36,14 @@ export interface SavedRepair extends RepairLimits {
   bootId?: string | undefined;
   /** How the newest attempt has ended. */
   lastEnd?: string;
+  /** The id of an attempt that has not reported its end, so that its command may still run. Unset once the check works. */
+  unreported?: number;
+}
+
+/** What the caller has just seen of the units or containers that its command restarts. */
+export interface SeenService {
+  readonly names: readonly string[];
+  readonly state: ServiceState | undefined;
 }
 
 export interface CommandEnd {
@@ -56,6 +64,8 @@ export interface AttemptEnd {
 interface Watched {
   /** When the check was added, or minus infinity once it has worked. */
   startedMs: number;
+  /** False if the check was added since the start of the agent, and has only failed. */
+  hasWorked: boolean;
   /** When a parent was last seen down during this failure. */
   parentDownMs: number;
   /** When a command was killed during this failure. */
@@ -71,7 +81,7 @@ interface Ports {
   readonly saved: StoredValue<readonly SavedRepair[]>;
   readonly services: Pick<LocalServices, 'running' | 'runner'>;
   /** Resolves with null if no server answers. */
-  askParents(check: string): Promise<ParentsVerdict | null>;
+  askParents(question: ParentsQuestion): Promise<ParentsVerdict | null>;
   /** Asks the servers until when the plans for this host or its site run: 0 without one. Null without an answer. */
   askPlannedUntil(): Promise<number | null>;
   /** The last answer of `askPlannedUntil`, which holds while no server answers, also after a reboot. */
@@ -107,7 +117,7 @@ export class Repairs {
 
   /** Call it after the checks are restored. */
   restore(): void {
-    const { state, clock, saved } = this.#ports;
+    const { state, clock, saved, services } = this.#ports;
     for (const repair of structuredClone(saved.read() ?? [])) this.#all.set(repair.check, repair);
     state.subscribeToChecks((id, row) => {
       if (row === undefined) this.#watched.delete(id);
@@ -115,6 +125,7 @@ export class Repairs {
         const [parentDownMs, killedMs] = [-Infinity, -Infinity];
         this.#watched.set(id, {
           startedMs: clock.nowMs(),
+          hasWorked: services.runner.view(id)?.restored === true,
           parentDownMs,
           killedMs,
           starts: new StartPeriods(),
@@ -149,13 +160,12 @@ export class Repairs {
 
   /**
    * Resolves with the id of an `attempt` when one is stored, so that the caller must run its command and then call
-   * `end`. Otherwise resolves after a while, and `detail` says why there is no attempt. `service` is what the
-   * caller has just seen of the service.
+   * `end`. Otherwise resolves after a while, and `detail` says why there is no attempt.
    */
   async begin(
     id: string,
     limits: RepairLimits,
-    service: ServiceState | undefined,
+    service: SeenService,
     signal: AbortSignal,
   ): Promise<{ attempt?: number; detail: string }> {
     const { clock, state, services, saved, bootId, askParents } = this.#ports;
@@ -176,19 +186,20 @@ export class Repairs {
     const repair = this.#all.get(id) ?? { check: id, attemptsWallMs: [], isRunning: false, ...limits };
     if (!repair.isRunning) {
       Object.assign(repair, limits);
-      watched.starts.see(service, clock.nowMs(), startPeriodOf(state.check(id)!));
+      watched.starts.see(service.state, clock.nowMs(), startPeriodOf(state.check(id)!));
     }
     const limit = `${limits.attemptsMax} in ${durationText(limits.windowMs, 'exact')}`;
     const paused = `paused at the limit of ${limit}`;
     const isAtLimit = () => this.#countOf(repair, limits.windowMs) >= limits.attemptsMax;
     if (!repair.isRunning && isAtLimit() && state.check(rowId(id))?.status === 'critical')
       return refuse(paused);
-    const [verdict, isInPlan] = await Promise.all([askParents(id), this.#isInPlan()]);
+    const question = () => this.#parents.questionOf(id, watched.hasWorked, service.names);
+    const [verdict, isInPlan] = await Promise.all([askParents(question()), this.#isInPlan()]);
     if (isInPlan) {
       watched.starts.noteMaintenanceEnd(clock.nowMs());
       return refuse(inMaintenance, restMs);
     }
-    const obstacle = () => this.#obstacleOf(repair, verdict);
+    const obstacle = () => this.#obstacleOf(repair, question(), verdict);
     // Thousands of hosts may wait for one database.
     if (obstacle() !== '') return refuse(obstacle(), verdict?.down ? restMs : retryMs);
     // The status may be minutes old: somebody may have repaired the service since, or a parent may have failed.
@@ -245,6 +256,14 @@ export class Repairs {
     return this.#ending.get(id) ?? this.#finish(repair, settling());
   }
 
+  /** Returns the id of an attempt whose command may still run after its timeout, or 0. */
+  overdueAttemptOf(id: string): number {
+    const repair = this.#all.get(id);
+    const newest = repair?.attemptsWallMs.at(-1) ?? 0;
+    const isOverdue = repair?.isRunning && Math.abs(this.#ports.clock.wallMs() - newest) >= repair.timeoutMs;
+    return isOverdue ? newest : (repair?.unreported ?? 0);
+  }
+
   #finish(repair: SavedRepair, settling: Promise<AttemptEnd>): Promise<AttemptEnd> {
     const ending = settling
       .finally(() => this.#ending.delete(repair.check))
@@ -271,6 +290,7 @@ export class Repairs {
     const isOpen = repair.isRunning && repair.attemptsWallMs.at(-1) === attempt && !this.#ending.has(id);
     if (!isOpen || this.#stopping.signal.aborted) return;
     const outcome = hasRebooted ? 'was interrupted by a reboot' : 'has not reported its end';
+    if (!hasRebooted && attempt !== undefined) repair.unreported = attempt;
     await this.end(id, { outcome, output: '' }).catch(() => {});
   }
 
@@ -305,7 +325,13 @@ export class Repairs {
     if (result.status === 'critical') watched.starts.noteFailure(nowMs);
     if (!works(result)) return;
     watched.startedMs = watched.parentDownMs = watched.killedMs = -Infinity;
+    watched.hasWorked = true;
     watched.starts.noteWorking(nowMs);
+    const repair = this.#all.get(id);
+    if (repair?.unreported === undefined) return;
+    // That command may be the service itself.
+    delete repair.unreported;
+    this.#save();
   }
 
   #afterMaintenance(maintenanceId: string): void {
@@ -317,17 +343,22 @@ export class Repairs {
     for (const { id } of rows) this.#watched.get(id)?.starts.noteMaintenanceEnd(clock.nowMs());
   }
 
-  /** Returns why there is no attempt now, or ''. Notes a parent that is down. */
-  #obstacleOf({ check: id, isRunning }: SavedRepair, verdict: ParentsVerdict | null): string {
-    const { clock, state } = this.#ports;
+  /** Returns why there is no attempt now, or ''. Notes a parent that is down, and runs its check from time to time. */
+  #obstacleOf(
+    { check: id, isRunning }: SavedRepair,
+    question: ParentsQuestion,
+    verdict: ParentsVerdict | null,
+  ): string {
+    const { clock, state, services } = this.#ports;
     const [row, watched, nowMs] = [state.check(id), this.#watched.get(id), clock.nowMs()];
     if (row?.status !== 'critical' || watched === undefined) return notCritical;
     if (state.check(nodeMaintenance) ?? state.check(serviceMaintenancePrefix + row.serviceId))
       return inMaintenance;
     if (isRunning) return 'waiting for the previous attempt';
-    const parent = this.#parents.failedParentOf(id, verdict);
+    const parent = this.#parents.failedParentOf(question, verdict);
     if (parent !== '') {
       watched.parentDownMs = nowMs;
+      for (const each of this.#parents.outdatedFailures(id)) void services.running.runCheck(each);
       return `waiting while ${parent} is down, because a restart cannot help`;
     }
     if (nowMs - watched.parentDownMs < afterParentMs)

@@ -8,13 +8,25 @@ import { call } from './wire.ts';
 export interface ParentsVerdict {
   /** The name of a parent that is down, such as `service postgres`, or ''. */
   readonly down: string;
-  /** The parents that hold nothing back even if they fail on the check's host: those in a cycle, or up elsewhere. */
+  /** The parents that hold nothing back even if they fail on the check's host, such as those in a cycle. */
   readonly harmless: readonly Dependency[];
   readonly hasNodeParents: boolean;
   /** How long after the check a parent may be found to have failed. */
   readonly verdictMs: number;
 }
 
+/** Maximum number of the checks in `restarted`. */
+export const restartedChecksMax = 32;
+
 export const parentsRpc = {
-  'check.parents': call(z.object({ node: boundedName, check: boundedCheckId })).returns<ParentsVerdict>(),
+  'check.parents': call(
+    z.object({
+      node: boundedName,
+      check: boundedCheckId,
+      /** How long ago the check has last worked. Missing if it never has. */
+      workedAgoMs: z.number().optional(),
+      /** The checks of that node that watch the very program which the repair restarts. */
+      restarted: z.array(boundedCheckId).max(restartedChecksMax).optional(),
+    }),
+  ).returns<ParentsVerdict>(),
 };

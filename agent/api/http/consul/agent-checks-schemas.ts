@@ -47,12 +47,23 @@ export const repairStep = z.strictObject({
     })
     .optional()
     .describe('Of the unit or container. Without it, an attempt waits one start period after the failure.'),
+  serviceNames: z
+    .array(text)
+    .default([])
+    .describe(
+      'The units or containers that the command restarts. A parent that checks one of them holds nothing back.',
+    ),
   isTrial: z.boolean().default(false).describe('Only verifies that the check can be repaired.'),
 });
 
 export const repairAnswer = z.object({
   Run: z.boolean().describe('Whether the caller must run its command now, and then send its `Outcome`.'),
   Attempt: z.number().describe('With `Run`: the id of the attempt.'),
+  Overdue: z
+    .number()
+    .describe(
+      'The id of an attempt that has not reported its end by its timeout, or 0. Its command may still run.',
+    ),
   Kill: z
     .boolean()
     .describe('After `IsOverdue`: whether the caller must kill the command, because the check fails.'),

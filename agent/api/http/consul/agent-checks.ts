@@ -184,7 +184,12 @@ async function repair(request: ApiRequest, context: RouteContext): Promise<ApiRe
     const limits = { attemptsMax, windowMs, timeoutMs };
     const begun = step.isTrial
       ? undefined
-      : await repairs.begin(id, limits, step.serviceState, request.signal);
+      : await repairs.begin(
+          id,
+          limits,
+          { names: step.serviceNames, state: step.serviceState },
+          request.signal,
+        );
     if (begun)
       Object.assign(answer, {
         Run: begun.attempt !== undefined,
@@ -193,7 +198,13 @@ async function repair(request: ApiRequest, context: RouteContext): Promise<ApiRe
       });
   }
   const { definition, output = '' } = local.runner.view(id) ?? {};
-  return json({ ...answer, Node: facts.node, Service: definition?.serviceId ?? '', Output: output });
+  return json({
+    ...answer,
+    Overdue: repairs.overdueAttemptOf(id),
+    Node: facts.node,
+    Service: definition?.serviceId ?? '',
+    Output: output,
+  });
 }
 
 function requireRepairable(request: ApiRequest, { facts, local }: RouteContext, id: string): void {

@@ -7,6 +7,9 @@ export const parentMethods = defineMethods(parentsRpc, {
   'check.parents': {
     ...leaderRead,
     access: ({ node }, { caller }) => caller.access().require('node:write', node),
-    handle: ({ node, check }, { consensus }) => parentsVerdictOf(consensus.fsm.state, { node, check }),
+    handle({ node, check, workedAgoMs = Infinity, restarted = [] }, { consensus, context }) {
+      const workedWallMs = context.clock.wallMs() - workedAgoMs;
+      return parentsVerdictOf(consensus.fsm.state, { node, check }, { workedWallMs, restarted });
+    },
   },
 });

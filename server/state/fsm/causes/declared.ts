@@ -237,14 +237,16 @@ function isDown({ status, type }: CheckRow): boolean {
 /**
  * Returns the parents that were shut down gracefully, such as `node db-1` or `service db`. A service counts
  * if a host with an instance was shut down and no other instance is up. Such a parent holds nothing back,
- * unless it is in maintenance.
+ * unless it is in maintenance. A host for which `counts` returns false is left out.
  */
 export function stoppedParents(
   state: CauseState,
   failure: Failure,
+  counts: (node: string) => boolean = () => true,
 ): Array<[name: string, isUnconfirmed: boolean]> {
   const { catalog, absentNodes } = state;
-  const isStopped = (name: string) => name !== failure.node && catalog.node(name)?.state === 'left';
+  const isStopped = (name: string) =>
+    name !== failure.node && catalog.node(name)?.state === 'left' && counts(name);
   const parents = new Map<string, boolean>();
   for (const { node, service } of namedParents(catalog, failure)) {
     if (isStopped(node)) parents.set(`node ${node}`, absentNodes.get(node)?.isUnconfirmed === true);

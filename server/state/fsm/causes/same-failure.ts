@@ -2,14 +2,13 @@
  * A parent explains only what fails with it. For example, the agent of a host dies, and the host's website
  * works for another hour. When the website then fails, it has a fault of its own.
  */
+import { sameFailureMs } from '../../../../proto/schema/constants.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
 import type { NextTime } from '../../../../proto/time/cron.ts';
 import { parseDuration } from '../../../../proto/time/duration.ts';
 import type { CauseState, Failure } from './parent-kind.ts';
 
-/** What has worked for this long after its parent has failed does not fail with that parent. */
-const sameFailureMs = 15 * 60_000;
 /** By default, the check `kubernetes` waits this long before it reports a cordoned Node or its pods. */
 const cordonedMs = 15 * 60_000;
 

@@ -151,7 +151,11 @@ export async function startApi(
     },
     rpc: server,
     local,
-    repairs: { begin: async () => ({ detail: '' }), end: async () => ({ detail: '', works: false }) },
+    repairs: {
+      overdueAttemptOf: () => 0,
+      begin: async () => ({ detail: '' }),
+      end: async () => ({ detail: '', works: false }),
+    },
     dnsAnswers: [3, 0, 0, 1],
     works: {
       find: () => undefined,

@@ -50,6 +50,7 @@ test.for([
   ['running', 0, 'started 3000 false'],
   ['running', 2, 'started 3000 true'],
   ['restarting', 2, 'pending 0 true'],
+  ['stopping', 0, 'pending 0 false'],
   ['exited', 0, 'stopped 0 false'],
 ] as const)('the state of a container that is %s after %i restarts', ([Status, RestartCount, expected]) => {
   const inspected = [{ RestartCount, State: { Status, StartedAt: '1970-01-01T00:00:07.000123456Z' } }];

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { CommandEnd } from '../../../../agent/local/repair/repairs.ts';
 import type { ServiceState } from '../../../../agent/local/repair/start-periods.ts';
 import type { ServiceDefinition } from '../../../../proto/schema/definitions.ts';
-import { every10s } from '../../../checks/fakes.ts';
+import { define, every10s } from '../../../checks/fakes.ts';
 import { Host } from '../runtime-host.ts';
 
 const limits = { attemptsMax: 3, windowMs: 15 * 60_000, timeoutMs: 60_000 };
@@ -13,19 +13,26 @@ interface Caller {
   /** Returns null if nobody reports the end of the command. */
   command?(): Partial<CommandEnd> | null | undefined;
   service?(): ServiceState | undefined;
+  /** The units that the command restarts. */
+  names?: readonly string[];
   /** Gets each reason for which there is no attempt. */
   details?: Set<string>;
 }
 
 /** Acts as `rollcall repair door --at-most 3/15m` for some minutes, and returns the number of attempts. */
 async function repairFor(host: Host, minutes: number, caller: Caller = {}): Promise<number> {
-  const { command, service = () => stopped, details } = caller;
+  const { command, service = () => stopped, names = [], details } = caller;
   const stop = new AbortController();
   const { repairs } = host.runtime;
   let attempts = 0;
   void (async () => {
     while (!stop.signal.aborted) {
-      const { attempt, detail } = await repairs.begin('door', limits, service(), stop.signal);
+      const { attempt, detail } = await repairs.begin(
+        'door',
+        limits,
+        { names, state: service() },
+        stop.signal,
+      );
       details?.add(detail);
       if (attempt === undefined) continue;
       attempts += 1;
@@ -201,6 +208,58 @@ describe('parents', () => {
     expect([await repairFor(host, 0.4), await repairFor(host, 5)]).toEqual([0, 3]);
   });
 
+  test.for([
+    [14, 0],
+    [16, 3],
+  ])(
+    'a check that has worked for %i minutes without its parent gets %i attempts',
+    async ([minutes, attempts]) => {
+      const host = await working([onA, check('a')]);
+      await fail(host, 'a');
+      await host.clock.settleFor(minutes! * 60_000);
+      await fail(host, 'door');
+      await host.clock.settleFor(120_000);
+      host.crash();
+      await host.start([onA, check('a')]);
+      expect(await repairFor(host, 10)).toBe(attempts);
+    },
+  );
+
+  test('a check that is added during a long outage of its parent waits for that parent', async () => {
+    const host = await working([check('a')]);
+    await fail(host, 'a', 'door');
+    await host.clock.settleFor(3_600_000);
+    host.crash();
+    await host.start([onA, check('a')]);
+    expect(await repairFor(host, 10)).toBe(0);
+  });
+
+  test.for([
+    [{ os_service: 'shop.service' }, 3],
+    [{ container: 'shop' }, 3],
+    [{ process: 'shop' }, 3],
+    [{ tcp: '127.0.0.1:1', labels: { covers: 'shop.service 80' } }, 3],
+    [{ os_service: 'postgresql' }, 0],
+  ] as const)(
+    'with the parent %j, a command that restarts shop gets %i attempts',
+    async ([keys, attempts]) => {
+      const host = await working([onA, define({ id: 'a', interval: '10s', ...keys })]);
+      await fail(host, 'door', 'a');
+      expect(await repairFor(host, 5, { names: ['shop'] })).toBe(attempts);
+    },
+  );
+
+  test.for([1, 3])(
+    'an hourly parent with failures_before_critical: %i holds nothing back once it works',
+    async (count) => {
+      const host = await working(onDb, [db('a', { failures_before_critical: count })]);
+      await fail(host, 'door', 'a');
+      expect(await repairFor(host, 0.5)).toBe(0);
+      host.kinds.statusOf.delete('a');
+      expect(await repairFor(host, 1.5)).toBe(1);
+    },
+  );
+
   test('a parent on another host gets time to fail, and a parent in maintenance counts as down', async () => {
     const remote = await working(onDb);
     remote.verdict = verdict;
@@ -322,6 +381,22 @@ describe('the end of an attempt', () => {
     expect([await repairFor(host, 2, unreported), await repairFor(host, 0.7, unreported)]).toEqual([0, 1]);
     expect(await end(host, { attempt: 1, outcome: 'succeeded' })).toMatchObject({ detail: '' });
     expect(ends).toEqual(['the command has not reported its end, and the check still fails']);
+  });
+
+  test('an unreported attempt is overdue from its timeout until the check works, also after a crash', async () => {
+    const host = await withAttempt();
+    const overdue = () => host.runtime.repairs.overdueAttemptOf('door');
+    expect(overdue()).toBe(0);
+    await host.clock.settleFor(60_000);
+    const attempt = overdue();
+    expect(attempt).toBeGreaterThan(0);
+    await host.clock.settleFor(300_000);
+    host.crash();
+    await host.start();
+    expect([await repairFor(host, 1.1, unreported), overdue()]).toEqual([1, attempt]);
+    host.kinds.statusOf.clear();
+    await host.clock.settleFor(300_000);
+    expect(overdue()).toBe(0);
   });
 
   test('a reboot ends the attempt', async () => {

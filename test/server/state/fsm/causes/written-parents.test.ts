@@ -7,6 +7,8 @@ import { type CheckKeys, Fleet } from '../../../notify/fleet.ts';
 import { Scenario } from '../../../notify/scenario.ts';
 
 const db = { service: 'db' };
+const door = { node: 'web', check: 'door' };
+const neverWorked = { workedWallMs: -Infinity, restarted: [] };
 
 function setDb(fleet: Fleet, node: string, status: 'passing' | 'critical', keys: CheckKeys = {}): void {
   fleet.addService(node, 'db');
@@ -15,7 +17,22 @@ function setDb(fleet: Fleet, node: string, status: 'passing' | 'critical', keys:
 
 test.for<[string, CheckKeys['depends_on'] & {}, (fleet: Fleet) => void, down: string, harmless: number]>([
   ['a failed service', [db], (fleet) => setDb(fleet, 'db-1', 'critical'), 'service db', 0],
-  ['a working service', [db], (fleet) => setDb(fleet, 'db-1', 'passing'), '', 1],
+  [
+    'a working service, whose existence is not revealed',
+    [db],
+    (fleet) => setDb(fleet, 'db-1', 'passing'),
+    '',
+    0,
+  ],
+  [
+    'a service that works here and elsewhere',
+    [db],
+    (fleet) => {
+      for (const node of ['web', 'db-1']) setDb(fleet, node, 'passing');
+    },
+    '',
+    1,
+  ],
   ['a service that only this host has', [db], (fleet) => setDb(fleet, 'web', 'passing'), '', 0],
   ['a failed host', [{ node: 'db-1' }], (fleet) => fleet.fail('db-1'), 'node db-1', 0],
   ['a host that was shut down', [{ node: 'db-1' }], (fleet) => fleet.shutDown('db-1'), 'node db-1', 0],
@@ -46,8 +63,38 @@ test.for<[string, CheckKeys['depends_on'] & {}, (fleet: Fleet) => void, down: st
   fleet.addHost('db-1');
   fleet.setCheck('web', 'door', 'critical', { depends_on });
   change(fleet);
-  const verdict = parentsVerdictOf(fsm.fsm.state, { node: 'web', check: 'door' });
+  const verdict = parentsVerdictOf(fsm.fsm.state, door, neverWorked);
   expect([verdict.down, verdict.harmless.length]).toEqual([down, harmless]);
+});
+
+test.for<[string, (fleet: Fleet) => void, isOutlived: boolean]>([
+  ['has a failed check', (fleet) => setDb(fleet, 'db-1', 'critical'), true],
+  ['has lost its agent', (fleet) => fleet.fail('db-1'), true],
+  ['was shut down', (fleet) => fleet.shutDown('db-1'), true],
+  ['is in maintenance', (fleet) => fleet.setMaintenance('db-1', true), false],
+])('a check that has worked for long while its parent %s', ([, change, isOutlived]) => {
+  const run = new Scenario();
+  const { fleet, fsm } = run;
+  fleet.addHost('db-1');
+  setDb(fleet, 'db-1', 'passing');
+  run.seconds(120);
+  change(fleet);
+  const failedWallMs = fsm.wallMs;
+  run.seconds(17 * 60);
+  fleet.setCheck('web', 'door', 'critical', { depends_on: [db] });
+  const downAfter = (minutes: number) =>
+    parentsVerdictOf(fsm.fsm.state, door, { workedWallMs: failedWallMs + minutes * 60_000, restarted: [] })
+      .down;
+  expect([downAfter(14), downAfter(16)]).toEqual(['service db', isOutlived ? '' : 'service db']);
+});
+
+test('a check of the program that the repair restarts holds nothing back', () => {
+  const { fleet, fsm } = new Scenario();
+  fleet.setCheck('web', 'unit', 'critical');
+  fleet.setCheck('web', 'door', 'critical', { depends_on: [{ check: 'unit' }] });
+  const downWith = (...restarted: string[]) =>
+    parentsVerdictOf(fsm.fsm.state, door, { ...neverWorked, restarted }).down;
+  expect([downWith(), downWith('unit')]).toEqual(['check unit', '']);
 });
 
 test('the `depends_on` of a node counts for its checks', () => {
@@ -56,7 +103,7 @@ test('the `depends_on` of a node counts for its checks', () => {
   fleet.addHost('till', { meta: { depends_on: 'switch-1' } });
   fleet.setCheck('till', 'door', 'critical');
   fleet.fail('switch-1');
-  expect(parentsVerdictOf(fsm.fsm.state, { node: 'till', check: 'door' })).toMatchObject({
+  expect(parentsVerdictOf(fsm.fsm.state, { node: 'till', check: 'door' }, neverWorked)).toMatchObject({
     down: 'node switch-1',
     hasNodeParents: true,
   });
