@@ -7,8 +7,8 @@ import type { Path } from '../../wording/key-path.ts';
 const joinedText = 'has several addresses: give each its own entry. If it is one name, put that in quotes';
 const invalidText = 'is not a valid mail address: look for a misplaced dot or another stray character';
 
-/** A name, possibly international, or an IP address in brackets. */
-const validDomain = /^(?:(?:[\w-]|[^\p{ASCII}\p{C}\p{Z}])+(?:\.|$))+$|^\[[\w.:]+\]$/u;
+/** A name, possibly international, whose labels have no hyphen at either end, or an IP address in brackets. */
+const validDomain = /^(?:(?!-)(?:[\w-]|[^\p{ASCII}\p{C}\p{Z}\p{Pi}\p{Pf}])+(?<!-)(?:\.|$))+$|^\[[\w.:]+\]$/u;
 
 /** An address with a separator or further words after it. Alone, an address is a usual display name. */
 const addressAndMore = /[^\s@]@[^\s@,;]+(?:\s*[,;]|\.\w+\s+\S)/;
@@ -30,7 +30,7 @@ function isInvalid(entry: string): boolean {
     .replace(/>$/, '');
   const at = address.lastIndexOf('@');
   const user = address.slice(0, at).replaceAll(/"(?:[^"\\]|\\.)*"|\([^()]*\)/g, 'quoted');
-  return /^\.|["()[\]\\]/.test(user) || !validDomain.test(address.slice(at + 1));
+  return /^\.|["()[\]\\\p{C}]/u.test(user) || !validDomain.test(address.slice(at + 1));
 }
 
 /** Returns the first mistake in `to` or `from`, or null. The receiver need not be valid otherwise. */
