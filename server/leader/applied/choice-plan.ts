@@ -31,6 +31,8 @@ interface Options {
   /** The entries in `receivers` of the definitions that are part of the change. */
   readonly named?: readonly string[];
   readonly prune?: boolean;
+  /** Takes the new receivers for the renamed ones of those that go, whatever their destinations are. */
+  readonly assumesRenames?: boolean;
 }
 
 const intervalMs = 2_000;
@@ -40,10 +42,10 @@ export function planChoices(
   state: Readonly<State>,
   before: NotifyConfig | null,
   written: NotifyConfig,
-  { named = [], prune = false }: Options = {},
+  { named = [], prune = false, assumesRenames = false }: Options = {},
 ): ChoicePlan {
   const known = currentRows(state, before);
-  const choices = choose(written, known, named);
+  const choices = choose(written, assumesRenames ? asIfRenamed(known, written) : known, named);
   const config = configWith(written, choices);
   const rows = rowsOf(config, known, (name) => prune || isPruned(state, name));
   // Until an upgrade is finalized, nothing can be stored, so the rules themselves must give the same result.
@@ -85,6 +87,16 @@ export function storeChoices(leader: LeaderContext, signal: AbortSignal): Promis
     if (!isDeepStrictEqual(rows, state.receiverChoices))
       await propose({ kind: 'receivers.choices', after: state.appliedRevision, rows });
     checked = inputs;
+  });
+}
+
+function asIfRenamed(rows: readonly ChoiceRow[], { receivers }: NotifyConfig): ChoiceRow[] {
+  const added = receivers.filter(
+    (each) => each.default === undefined && !rows.some(({ name }) => name === each.name),
+  );
+  return rows.map((row) => {
+    const successor = !row.isPruned && !receivers.some(({ name }) => name === row.name) && added.shift();
+    return successor ? { ...row, destination: destinationOf(successor) } : row;
   });
 }
 

@@ -126,7 +126,18 @@ export async function prepareNotify(
     : serverWarningsOf(plan.block, replaced, await askServers(plan.block ?? {}, request));
   const written = (plan.block === null ? notify.configInFiles() : null) ?? notifyConfigOf(plan.block ?? {});
   const named = others.given.flatMap(({ definition }) => definition.receivers ?? []);
-  const { config: after, open: unchosen, field } = planChoices(state, current, written, { named, prune });
+  let chosen = planChoices(state, current, written, { named, prune });
+  // A reviewer's destinations are replaced, so that a guess gives nothing away. That also hides a rename.
+  const assumed = review ? chosen.open : undefined;
+  if (assumed !== undefined)
+    chosen = planChoices(state, current, written, { named, prune, assumesRenames: true });
+  const { config: after, open: unchosen, field } = chosen;
+  const ofRename =
+    assumed === undefined
+      ? []
+      : [
+          `this token cannot compare destinations, so "${assumed}" is taken for a renamed receiver. If it is a new one, it needs \`default: true\` or \`default: false\``,
+        ];
   if (unchosen !== undefined) {
     const at = plan.block?.receivers?.findIndex(({ name }) => name === unchosen);
     throw new ExpectedError(
@@ -155,7 +166,7 @@ export async function prepareNotify(
       ...field,
       uncompared: review?.uncompared,
       rerouted,
-      warnings: [...plan.warnings, ...ofNames, ...unrouted, ...ofServers],
+      warnings: [...plan.warnings, ...ofRename, ...ofNames, ...unrouted, ...ofServers],
     };
   }
   return runSliced(clock, steps());

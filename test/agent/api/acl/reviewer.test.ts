@@ -129,3 +129,20 @@ test('the event has the old and new values, without secrets, only for who may re
     expect(await eventFor('viewer', ...more)).toMatch(/^(?!.*Changes).*definitions\.applied/s);
   }
 });
+
+test('a reviewer can rename one of several receivers without `default`, but cannot add one', async () => {
+  const text = (...names: string[]) =>
+    `notify: {receivers: [${names.map((name, at) => `{name: ${name}, type: webhook, url: 'http://127.0.0.1:9/s3cr3t${at}'}`)}]}`;
+  expect(await apply('root', text('a, default: true', 'b, default: true'), '--prune')).toMatchObject({
+    code: 0,
+  });
+  expect(await apply('root', text('a', 'b'), '--prune')).toMatchObject({ code: 0 });
+  const review = (...names: string[]) => apply('reviewer', text(...names), '--dry-run', '--prune');
+  const renamed = await review('a', 'c');
+  expect(renamed.code).toBe(0);
+  expect(renamed.out + renamed.error).toContain('"c" is taken for a renamed receiver');
+  expect(await review('a', 'b', 'c')).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('it is open'),
+  });
+});
