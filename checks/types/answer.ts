@@ -44,10 +44,10 @@ export class Answer {
     return this.#comparedBytes < comparedBytesMax || this.#bytes > 1.25 * this.#bytesWhenCompared;
   }
 
-  /** Whether the answer is the whole greeting of a mail server, which now waits for a command. */
-  get isSmtpGreeting(): boolean {
+  /** Whether the answer is the whole greeting of an SMTP or FTP server, which now waits for a command. */
+  get isWholeGreeting(): boolean {
     const text = Buffer.concat(this.#pieces).toString('latin1');
-    return /^220[ -]/.test(text) && text.includes('SMTP') && /(?:^|\n)220 [^\n]*\n$/.test(text);
+    return /^220[ -]/.test(text) && /(?:^|\n)220 [^\n]*\n$/.test(text);
   }
 
   add(piece: Uint8Array): void {

@@ -51,7 +51,7 @@ export async function talkOverTcp(
     await dialer.talk(request, async (next) => {
       await read(next);
       // Without QUIT, Postfix logs "lost connection after CONNECT", for which fail2ban can ban this host.
-      return send === undefined && answer?.isSmtpGreeting ? quitCommands.smtp : undefined;
+      return send === undefined && answer?.isWholeGreeting ? quitCommands.smtp : undefined;
     });
   } catch (thrown) {
     if (!(thrown instanceof NetworkError) || latencyMs === undefined) return dialFailure(thrown);

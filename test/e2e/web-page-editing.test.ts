@@ -556,7 +556,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     const refused = await rollcall(['apply', '--for-page', file, '--http-addr', agent.url, '--token', token]);
     expect(refused.error).toContain('operator:write');
     const applied = await asAdmin('apply', '--for-page', file);
-    expect(applied.out).toContain('+ target k-api, for the web page');
+    expect(applied.out, applied.error).toContain('+ target k-api, for the web page');
     expect(applied.error).toContain('rollcall enroll --allow apprise');
 
     const edit = async (name: string, edits: Record<string, string>, outcome: string | RegExp) => {

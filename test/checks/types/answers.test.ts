@@ -111,7 +111,8 @@ test.each([
   ['220 mail ESMTP Postfix\r\n', 'QUIT\r\n'],
   ['220-mail ESMTP\r\n220 ready\r\n', 'QUIT\r\n'],
   ['220-mail ESMTP\r\n', ''],
-  ['220 printer\r\n', ''],
+  ['220 mail\r\n', 'QUIT\r\n'],
+  ['2200 sheets\r\n', ''],
 ])('tcp: after the greeting %j, the check sends %j', async (greeting, sent) => {
   const received = Promise.withResolvers<string>();
   const server = tcpServer((socket) => {
