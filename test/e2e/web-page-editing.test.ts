@@ -544,6 +544,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
       url: http,
       headers: { authorization: login },
       body: { a: 1 },
+      default: true,
     };
     const phone = { name: 'phone', type: 'apprise', url: `gotify://${address}/T0KEN`, default: true };
     const targets = [api, { name: 'k-dns', checks: [dns] }, { name: 'k-shop', checks: [get] }];
