@@ -2,12 +2,12 @@
  * The content of a snapshot is a series of pieces, each with some hundred records. A piece has one of two forms:
  *
  *     [record, …]                  a list
- *     { counts, size, records }    such a list, compressed with Zstandard
+ *     { counts, size, records }    such a list, compressed with Brotli
  *
  * The second form lets a reader count and skip records without decoding them. The first piece is always a list,
  * so that an older version finds the head of the state in it, and can say that the snapshot is too new.
  */
-import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { decode, encode, encodeKeysOnce, valueBytesMax } from '../../encoding/codec.ts';
 import { ExpectedError, messageOf } from '../../errors.ts';
 
@@ -28,9 +28,10 @@ const objectStart = 0xde;
 export function packPiece(records: readonly SnapshotRecord[]): Uint8Array {
   const list = encodeKeysOnce(records);
   if (records[0]?.[0] === 'head') return list;
-  // Higher levels take much longer, and make a snapshot only a little smaller.
-  const params = { [constants.ZSTD_c_compressionLevel]: 1 };
-  const compressed = zstdCompressSync(list, { params, pledgedSrcSize: list.length });
+  // Higher levels take much longer, and make a snapshot only a little smaller. Zstandard is faster, but
+  // Node.js 26 calls it experimental.
+  const params = { [constants.BROTLI_PARAM_QUALITY]: 1, [constants.BROTLI_PARAM_SIZE_HINT]: list.length };
+  const compressed = brotliCompressSync(list, { params, chunkSize: list.length + constants.Z_MIN_CHUNK });
   return encode({
     counts: countsOf(records),
     size: list.length,
@@ -92,7 +93,7 @@ function envelopeOf(piece: Uint8Array): CompressedPiece {
 function decompress({ size, records }: CompressedPiece): Uint8Array {
   try {
     // With room for all of it, the result is not copied together from parts.
-    return zstdDecompressSync(records, { maxOutputLength: size, chunkSize: size + constants.Z_MIN_CHUNK });
+    return brotliDecompressSync(records, { maxOutputLength: size, chunkSize: size + constants.Z_MIN_CHUNK });
   } catch (error) {
     throw invalid(messageOf(error));
   }
