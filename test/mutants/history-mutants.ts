@@ -40,7 +40,7 @@ const bugs: readonly Mutant[] = [
   {
     name: 'old-root-hides-failure',
     bug: 'a failed parent holds back what fails hours after it',
-    file: 'server/state/fsm/causes/same-failure.ts',
+    file: 'proto/schema/constants.ts',
     from: 'const sameFailureMs = 15 * 60_000;',
     to: 'const sameFailureMs = Infinity;',
   },
