@@ -2,13 +2,14 @@
 import { expect } from 'vitest';
 import { checksOf, enroll, eventLog, init, waitUntilHealthy } from '../cluster.ts';
 import { documentedCommand, follow } from '../documents.ts';
+import { importImage } from '../engines.ts';
 import { install, previousRelease } from '../packages.ts';
 import { Scenario } from '../scenario.ts';
 
 const scenario = new Scenario('repair');
 const { step } = scenario;
 const server = scenario.host('server-1', { interfaces: { eth0: '10.20.0.11' } });
-const web = scenario.host('web-1', { interfaces: { eth0: '10.20.0.21' } });
+const web = scenario.host('web-1', { interfaces: { eth0: '10.20.0.21' }, hasEngines: true });
 
 const ports = {
   daemon: 8081,
@@ -19,6 +20,8 @@ const ports = {
   loop: 8086,
   absent: 8087,
   cart: 8088,
+  orphan: 8089,
+  box: 8090,
 };
 type Name = keyof typeof ports;
 
@@ -100,6 +103,25 @@ step('after SIGKILL for the repair, its timeout kills a hung command and spares 
   await answers('foreground');
 });
 
+step(
+  'after SIGKILL for all processes of a repair, the next one kills the command at its timeout',
+  async () => {
+    const repair = 'rollcall repair orphan --at-most 1/1h --timeout 10s -- sleep 1600';
+    await web.run(`systemd-run --unit=own-orphan --property=Restart=always ${repair}`);
+    const command = async () => (await web.run('pgrep -x sleep || true')).trim();
+    await expect.poll(command).not.toBe('');
+    const pid = await command();
+    const others = `grep -vx ${pid} /sys/fs/cgroup$(sed -n 's/^0:://p' /proc/${pid}/cgroup)/cgroup.procs`;
+    await web.run(`kill -KILL $(${others}) || true; systemctl kill --signal=KILL own-orphan`);
+    await expect.poll(() => logOf('own-orphan')).toContain('killed the command of an interrupted attempt');
+    await expect.poll(command).toBe('');
+    await expect
+      .poll(() => stepsOf('orphan'))
+      .toEqual(['attempt 1 of 1 in 1 h', 'the command was killed after 10 s, and the check still fails']);
+    await web.run('systemctl stop own-orphan');
+  },
+);
+
 step('each attempt ends although the agent is killed, and says why the command has failed', async () => {
   await web.run('systemctl enable --now rollcall-repair@absent');
   await expect.poll(() => logOf('rollcall-repair@absent')).toContain('attempt 1');
@@ -162,4 +184,17 @@ step('the units of the guide to Monit find their checks', async () => {
   await web.run(documentedCommand(guide, '2. Hand over the restarts', /systemctl enable/), { user: 'admin' });
   await expect.poll(() => logOf('rollcall-repair@redis-server')).toContain('watching');
   await expect.poll(() => logOf('rollcall-repair@shop')).toContain('waiting while service redis is down');
+});
+
+step('a container that Podman has restarted keeps its monitor when a unit of the repair stops', async () => {
+  await web.run(importImage);
+  await web.run(
+    'podman run --detach --network=host --name box box /bin/busybox httpd -f -p 8090; podman stop --time=0 box',
+  );
+  await web.run('systemd-run --unit=own-box rollcall repair box --at-most 1/1h -- podman restart box');
+  await expect.poll(() => stepsOf('box')).toEqual([expect.any(String), expect.stringContaining('succeeded')]);
+  await web.run('systemctl stop own-box');
+  const monitor = (await web.run("podman inspect --format '{{.State.ConmonPid}}' box")).trim();
+  expect(await web.run(`cat /proc/${monitor}/comm`)).toContain('conmon');
+  await web.run('podman rm --force --time=0 box');
 });
