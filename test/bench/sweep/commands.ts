@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { buildProgram } from '../../../agent/cli/program.ts';
 import type { Io } from '../../../agent/cli/terminal.ts';
-import { websiteOf, webUrl } from './installation.ts';
+import { definitionsOf, websiteOf, webUrl } from './installation.ts';
 import { type Operation, ofEverything, ofOneThing, ofWholeState, type Trial } from './operation.ts';
 
 const skipped: Array<[RegExp, string]> = [
@@ -112,10 +112,24 @@ export function commandOperation(command: string, example = examples[command] ??
   };
   return {
     name: `rollcall ${command}`,
-    ...(command === 'snapshot restore' ? ofWholeState : ofOne.test(command) ? ofOneThing : ofEverything),
+    ...(/^snapshot restore|--yes/.test(command)
+      ? ofWholeState
+      : ofOne.test(command)
+        ? ofOneThing
+        : ofEverything),
     run: skipped.find(([commands]) => commands.test(command))?.[1] ?? run,
   };
 }
 
 const program = await buildProgram({ env: {} } as Io, () => true);
-export const commandOperations: Operation[] = namesOf(program, '').map((name) => commandOperation(name));
+const withOneChange = (trial: Trial) => {
+  const definitions = definitionsOf(trial.scale);
+  const targets = definitions.targets.with(9, { ...definitions.targets[9], title: trial.name });
+  return written(() => ({ ...definitions, targets }))(trial);
+};
+
+export const commandOperations: Operation[] = [
+  ...namesOf(program, '').map((name) => commandOperation(name)),
+  { ...commandOperation('apply', ['NAME', withOneChange]), name: 'rollcall apply with one change' },
+  commandOperation('restore --yes', ['NAME', saved('backup --config config')]),
+];

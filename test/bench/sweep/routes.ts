@@ -29,8 +29,6 @@ const skipped: Array<[RegExp, string]> = [
   ],
   [/sso$|oidc|acl\/log|binding-rule\b(?!s)|auth-method\b(?!s)/, 'needs an identity provider'],
   [/^(GET|POST) \/v1\/notify\/ack|assets|logo/, 'needs the link of a message or page'],
-  [/snapshot\/(upload|restore)/, 'a part of rollcall snapshot restore'],
-  [/snapshot\/events/, 'a part of rollcall backup'],
   [/check\/repair/, 'waits for a failure'],
   [/problems\/retire/, 'needs a service that has been down for a minute'],
   [/apply\/for-page|status\/settings$/, 'the same work as PUT /v1/apply'],
@@ -153,6 +151,24 @@ const examples: Array<[RegExp, Example]> = [
       param: /ping\/([\w-]+)/.exec(String(await server.call('GET', '/v1/cron-jobs/paths')))![1]!,
     }),
   ],
+  [
+    /snapshot\/events/,
+    async ({ server }) => {
+      const [{ Offset }] = await server.json('GET', '/v1/events?last=1');
+      return { query: `after=${Offset - 10_000}&until=${Offset}` };
+    },
+  ],
+  [
+    /snapshot\/restore/,
+    async ({ server }) => {
+      const { ID } = await server.json(
+        'PUT',
+        '/v1/snapshot/upload',
+        await server.call('GET', '/v1/snapshot'),
+      );
+      return { param: ID };
+    },
+  ],
   [/PUT \/v1\/snapshot/, async ({ server }) => ({ body: await server.call('GET', '/v1/snapshot') })],
 ];
 
@@ -172,7 +188,7 @@ function operationOf(key: string): Operation {
   };
   return {
     name: key,
-    ...(key === 'PUT /v1/snapshot' ? ofWholeState : isOfOne ? ofOneThing : ofEverything),
+    ...(key.startsWith('PUT /v1/snapshot') ? ofWholeState : isOfOne ? ofOneThing : ofEverything),
     run: skipped.find(([routes]) => routes.test(key))?.[1] ?? run,
   };
 }

@@ -48,7 +48,9 @@ const scales = values.scales.split(',').map(Number);
 const noticeableMs = 10;
 
 // A restore leaves a gap in the event log, and a restart a cold server, so these come last.
-const isLate = ({ name }: Operation) => Number(/PUT \/v1\/snapshot|snapshot restore|^restart/.test(name));
+const isRestart = ({ name }: Pick<Operation, 'name'>) => name.startsWith('restart');
+const isLate = ({ name }: Operation) =>
+  Number(/PUT \/v1\/snapshot|snapshot restore|restore --yes/.test(name));
 const operations = [...routeOperations, ...commandOperations, ...scenarioOperations]
   .filter(({ name }) => new RegExp(values.only).test(name))
   .sort((a, b) => isLate(a) - isLate(b));
@@ -103,8 +105,7 @@ async function timeAll({ name, run }: Operation, servers: readonly Server[], sca
       try {
         const term = await server.term();
         costs.push(await run({ server, scale, name: `bench-${trials++}`, measure }));
-        if (!name.startsWith('restart') && term !== (await server.term()))
-          throw new Error('there was an election');
+        if (!isRestart({ name }) && term !== (await server.term())) throw new Error('there was an election');
       } catch (error) {
         results[at] = new Error(messageOf(error).replace(/\s+/g, ' '));
       }
@@ -142,6 +143,20 @@ function rowOf(
   ].join('');
 }
 
+async function printRow(operation: Operation): Promise<void> {
+  const costs: Array<Array<Cost | Error>> = [];
+  for (const [at, servers] of bySize.entries()) costs.push(await timeAll(operation, servers, scales[at]!));
+  console.log(operation.name.padEnd(48) + rowOf(operation, costs[0]!, costs.at(-1)!));
+}
+
+function memoryRow(): string {
+  const usual = bySize[0]![0]!.residentMiB;
+  const [own = 0, ...peers] = bySize.at(-1)!.map((server) => server.residentMiB);
+  const figures = [usual.toFixed(0), own.toFixed(0), (own / usual).toFixed(1), '', ''];
+  const ratios = peers.map((peer) => (own / peer).toFixed(2).padStart(18));
+  return [...figures.map((figure) => figure.padStart(8)), ...ratios].join('');
+}
+
 const website = await new HttpServer({ raw: (_, response) => response.end('OK') }).listen({ port: webPort });
 website.listener.unref();
 if (values.profile) mkdirSync(values.profile, { recursive: true });
@@ -161,9 +176,7 @@ console.log(
 console.log(
   [''.padEnd(48), ...columns, ...products.slice(1).map((name) => `to ${name}`.padStart(18))].join(''),
 );
-for (const operation of operations) {
-  const costs: Array<Array<Cost | Error>> = [];
-  for (const [at, servers] of bySize.entries()) costs.push(await timeAll(operation, servers, scales[at]!));
-  console.log(operation.name.padEnd(48) + rowOf(operation, costs[0]!, costs.at(-1)!));
-}
+for (const operation of operations.filter((each) => !isRestart(each))) await printRow(operation);
+console.log('MiB of resident memory, before the restarts'.padEnd(48) + memoryRow());
+for (const operation of operations.filter(isRestart)) await printRow(operation);
 process.exit();

@@ -4,10 +4,11 @@ import { copyFileSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { temporaryFolder } from '../support/program.ts';
 import { commandOperation } from './commands.ts';
-import { forEach, numbers, statusChange } from './installation.ts';
+import { definitionsOf, forEach, numbers, statusChange } from './installation.ts';
 import { type Operation, ofEverything, ofWholeState, type Trial } from './operation.ts';
-import type { Cost } from './server.ts';
+import { type Cost, Server } from './server.ts';
 
 function setStatus({ server, scale }: Trial, hosts: number, status: string): Promise<void> {
   return forEach(hosts, (host) =>
@@ -95,6 +96,28 @@ const withChecks = (file: string, work: (trial: Trial) => Promise<Cost>) => asyn
 };
 const reload = ({ server, measure }: Trial) => measure(() => server.run(['reload']));
 
+/** Uses a new server, so that only the checks count. */
+async function startWithChecks({ server }: Trial): Promise<Cost> {
+  const empty = new Server(server.launcher, server.isConsul, temporaryFolder(), server.port + 3_000);
+  await empty.setUp();
+  copyFileSync(join(server.home, 'checks.json'), join(empty.home, 'config', 'checks.json'));
+  return empty.startUntilItHas('own-0').finally(() => empty.stop('SIGKILL'));
+}
+
+/** One route gets a delay while the problems of the installation are open. */
+async function changeOfRules({ server, scale, measure }: Trial): Promise<Cost> {
+  const { notify } = definitionsOf(scale);
+  const routes = notify.routes.map((route, at) => (at === 1 ? { ...route, delay: '1m' } : route));
+  const cost = await measure(async () => {
+    await server.call('PUT', '/v1/apply', { notify: { ...notify, routes } });
+    // The notifier's next pass belongs to the change.
+    await pause(2_000);
+  });
+  await server.call('PUT', '/v1/apply', { notify });
+  await pause(2_000);
+  return cost;
+}
+
 const variants = [
   ...['validate config checks.yaml', 'validate config aliases.yaml', 'report --daily', 'events --since 24h'],
   ...['events --kind node.failed', 'events --last 200 --exec true', 'apply definitions.yaml --dry-run'],
@@ -117,6 +140,8 @@ export const scenarioOperations: Operation[] = [
   { name: '1,000 blocking queries are answered', ...ofEverything, run: blockingQueries },
   { name: 'unchanged reload of checks.json', ...ofEverything, run: withChecks('checks.json', reload) },
   { name: 'unchanged reload of aliases.yaml', ...ofEverything, run: withChecks('aliases.yaml', reload) },
+  { name: 'start with checks.json', ...ofWholeState, run: startWithChecks },
+  { name: 'a change of the rules with open problems', ...ofEverything, run: changeOfRules },
   { name: 'restart after SIGTERM', ...ofWholeState, run: restart('SIGTERM') },
   { name: 'restart after SIGKILL', ...ofWholeState, run: restart('SIGKILL') },
 ];

@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { execa } from 'execa';
 import { Agent, request } from 'undici';
 import { Host, joinTokenIn } from '../../launcher/host.ts';
-import { childrenCpuMs, cpuMs } from '../support/figures.ts';
+import { childrenCpuMs, cpuMs, rssMiB } from '../support/figures.ts';
 import { temporaryFolder, until } from '../support/program.ts';
 
 export interface Cost {
@@ -57,6 +57,10 @@ export class Server {
     return this.#token;
   }
 
+  get residentMiB(): number {
+    return rssMiB(this.#host.agent!.pid);
+  }
+
   get #env(): NodeJS.ProcessEnv {
     const { home, port } = this;
     const api = { CONSUL_HTTP_ADDR: `127.0.0.1:${port}`, CONSUL_HTTP_TOKEN: this.#token };
@@ -85,13 +89,27 @@ export class Server {
     if (!this.isConsul) await this.run([...command, ...options.split(' ')]);
   }
 
+  #launch(): number {
+    const config = join(this.home, 'config');
+    if (!this.isConsul) this.#token = readFileSync(join(config, 'operator.token'), 'utf8').trim();
+    return this.#host.start([this.isConsul ? '-config-dir' : '--config', config]).pid;
+  }
+
+  /** Resolves with the cost of the start, until the agent lists this check of its files. */
+  async startUntilItHas(check: string): Promise<Cost> {
+    const startMs = performance.now();
+    const pid = this.#launch();
+    const listed = async () => (await this.json('GET', '/v1/agent/checks'))[check];
+    await until('the agent has its checks', listed, 300_000);
+    const cost = { cpuMs: cpuMs(pid) + childrenCpuMs(pid), wallMs: performance.now() - startMs };
+    return { ...cost, blockMs: this.isConsul ? Number.NaN : (await this.#ask('/end')).blockMs };
+  }
+
   /** Resolves with the cost of the start, until the failing checks are listed. */
   async start(): Promise<Cost> {
     const { isConsul } = this;
-    const config = join(this.home, 'config');
-    if (!isConsul) this.#token = readFileSync(join(config, 'operator.token'), 'utf8').trim();
     const startMs = performance.now();
-    const { pid } = this.#host.start([isConsul ? '-config-dir' : '--config', config]);
+    const pid = this.#launch();
     const answer = () => this.call('GET', isConsul ? '/v1/health/state/critical' : '/v1/problems');
     await until('the server answers', answer, 300_000);
     const wallMs = performance.now() - startMs;
