@@ -39,11 +39,17 @@ export function withConsulKeys(tree: SourceObject, paths: ReadonlySet<string>): 
     const definition =
       decoded.raw && buildCheck(decoded.raw, [], decoded, null, { errors: [], warnings: [] });
     if (!definition) return check;
-    const given = [...whole.entries.keys()].map((key) => nameOf(checkInput.shape, key));
+    // A key whose value is null counts as absent.
+    const given = [...whole.entries].flatMap(([key, { value }]) =>
+      toPlain(value) === null ? [] : nameOf(checkInput.shape, key),
+    );
     const keys = consulKeysFor(isOfService ? { ...definition, serviceId: 'enclosing' } : definition);
     const missing = Object.entries(keys).filter(([key]) => !given.includes(key));
     const added = fromPlain(Object.fromEntries(missing), check.at) as SourceObject;
-    return map([...check.entries, ...added.entries], check.at);
+    const kept = [...check.entries].filter(
+      ([key]) => !added.entries.has(nameOf(checkInput.shape, key) ?? key),
+    );
+    return map([...kept, ...added.entries], check.at);
   }
 }
 

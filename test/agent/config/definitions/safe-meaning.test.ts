@@ -51,6 +51,15 @@ test("JSON has Consul's meaning, and keeps it when it is converted", async () =>
   expect((await load('a.yaml', converted)).checks).toEqual(checks);
 });
 
+test('a key of JSON whose value is null is absent, also for the conversion', async () => {
+  const check = { id: 'a', args: ['true'], interval: '1m', WarningExitCodes: null, affects_discovery: null };
+  const file = { path: 'a.json', text: JSON.stringify({ checks: [check] }), isInFolder: false };
+  const { checks } = await load(file.path, file.text);
+  expect(checks).toMatchObject([{ affectsDiscovery: true, spec: { warningExitCodes: [1] } }]);
+  const converted = yamlOf(withConsulKeys(readTree(file, new Problems())!, new Set([file.path])));
+  expect((await load('a.yaml', converted)).checks).toEqual(checks);
+});
+
 test.each([
   ['a.json', true],
   ['a.yaml', undefined],
