@@ -146,7 +146,7 @@ export class WarningSender {
     );
     this.#told.set(name, told);
     const isGeneral = generalReceivers(config).has(name);
-    const { ungrouped, needsStart, places: present } = traitsOf(settings);
+    const { ungrouped, needsStart, places: present } = traitsOf(settings, receiver);
     const places = `${present}`;
     let pauseMs = 0;
     for (const warning of [...state().serverWarnings.values()]) {
@@ -164,7 +164,7 @@ export class WarningSender {
       const isElsewhere =
         known.places === undefined
           ? movedAgoMs < clock.wallMs() - warning.sinceWallMs
-          : known.places !== places;
+          : places !== '' && known.places !== places;
       const hasMoved = sent === 1 && isOpen && isRecipient && isElsewhere;
       if (hasMoved && movedAgoMs < settleMs) continue;
       const { alerts, text, epoch, hasChanged, named } = this.#unheard(warning, isGeneral, known.alerts);

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { notifyConfigOf } from '../../../../proto/schema/notify/config-of.ts';
 import { notifySettings } from '../../../sim/system/receivers.ts';
 import { startSystem } from '../../leader/self-monitoring/system.ts';
@@ -24,11 +24,34 @@ test('a broken receiver that is removed has not recovered', async () => {
   system.receivers.block(system.servers, ['unsteady']);
   setShop(false);
   await wait(120);
-  const receivers = notifySettings.receivers!.filter(({ name }) => name === 'steady');
+  const receivers = notifySettings.receivers!.flatMap((each) =>
+    each.name === 'steady' ? { ...each, default: true } : [],
+  );
   leader.configure = (config) => ({ ...config, notify: notifyConfigOf({ receivers }) });
   await leader.reload();
   await wait(60);
   expect(received().at(-1)!.title).toMatch(/^Receiver unsteady was removed after/);
+});
+
+test('an open warning goes to the new URL that a file of a receiver has', async () => {
+  const { system, leader, wait, told, setShop } = await startSystem(1);
+  const make = system.receivers.make.bind(system.receivers);
+  const reloadWith = async (place: string) => {
+    vi.spyOn(system.receivers, 'make').mockImplementation((...given) => ({
+      ...make(...given),
+      places: [place],
+    }));
+    leader.configure = (config) => ({ ...config, notify: notifyConfigOf(structuredClone(notifySettings)) });
+    await leader.reload();
+  };
+  await reloadWith('typo');
+  system.receivers.block(system.servers, ['unsteady']);
+  setShop(false);
+  await wait(120);
+  const { length } = told();
+  await reloadWith('right');
+  await wait(30);
+  expect(told().slice(length)).toContain('firing _server_delivery');
 });
 
 test('the heartbeat stops while no receiver can be reached', async () => {
