@@ -4,6 +4,7 @@
  */
 
 import { hash } from 'node:crypto';
+import { recipientsIn } from '../../../proto/schema/notify/mail-addresses.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 
 /**
@@ -20,7 +21,7 @@ export function placesOf(config: ReceiverConfig): string[] {
 export function withoutPlaces(config: ReceiverConfig, places: readonly string[]): ReceiverConfig {
   if (config.type !== 'email') return config;
   const all = placesOf(config);
-  const to = config.to.filter((_, at) => !places.includes(all[at]!));
+  const to = config.to.flatMap(recipientsIn).filter((_, at) => !places.includes(all[at]!));
   return to.length === 0 ? config : { ...config, to };
 }
 
@@ -30,9 +31,9 @@ function addressesOf(config: ReceiverConfig): Array<ReadonlyArray<string | numbe
     case 'alertmanager':
       return [];
     case 'email':
-      return config.to.map((each) => [hostOf(config.server), mailboxOf(each)]);
+      return config.to.flatMap(recipientsIn).map((each) => [hostOf(config.server), mailboxOf(each)]);
     case 'exec':
-      return [config.args];
+      return [[...config.args, ...variablesWithoutLogin(config.env)]];
     // The login of an Apprise URL often is the recipient.
     case 'apprise':
       return [[config.url]];
@@ -61,6 +62,14 @@ function withoutLogin(text = ''): string {
   for (const name of loginParameters) url.searchParams.delete(name);
   url.searchParams.sort();
   return url.host + url.pathname + url.search;
+}
+
+/** A program can get its recipient from a variable as well as from an argument. */
+function variablesWithoutLogin(env: Readonly<Record<string, string>> = {}): string[] {
+  const isLogin = (name: string) => /token|passw|secret|api_?key/i.test(name);
+  return Object.entries(env)
+    .flatMap(([name, value]) => (isLogin(name) ? [] : `${name}=${value}`))
+    .sort();
 }
 
 function hostOf(server: string): string {

@@ -5,6 +5,7 @@ import { placesOf, withoutPlaces } from '../../../../server/notify/deliver/place
 const hook = { type: 'webhook', url: 'https://ann:old@example.com/hook?team=a&sig=1' };
 const ntfy = { type: 'ntfy', url: 'https://ntfy.sh/alerts', token: 'old' };
 const telegram = { type: 'telegram', token: '1:old', chat_id: 7 };
+const exec = { type: 'exec', args: ['page'], env: { PHONE: '1', API_KEY: 'old' } };
 const mail = { type: 'email', server: 'smtp.example.com:587', to: ['ann@example.com', 'bob@example.com'] };
 
 test.each([
@@ -22,6 +23,9 @@ test.each([
   [{ type: 'pagerduty', routing_key: 'a' }, { routing_key: 'b' }, true],
   [{ type: 'apprise', url: 'pover://ann@app' }, { url: 'pover://bob@app' }, true],
   [{ type: 'exec', args: ['page', 'ann'] }, { args: ['page', 'bob'] }, true],
+  [exec, { env: { PHONE: '2', API_KEY: 'old' } }, true],
+  [exec, { env: { API_KEY: 'new', PHONE: '1' } }, false],
+  [{ ...mail, to: ['ann@example.com, Bob <bob@example.com>'] }, { to: mail.to }, false],
   [mail, { password: 'new', server: 'smtp.example.com:465' }, false],
   [mail, { to: ['Bob <BOB@example.com>', 'ann@example.com'] }, false],
   [mail, { to: ['bob@example.com'] }, false],
