@@ -14,7 +14,7 @@ import {
   type RecentNotification,
   reportsFailures,
 } from '../../state/fsm/notify/notifications.ts';
-import { type ReceiptChange, type ReceiverRecord, reachesAll } from '../../state/fsm/notify/receipts.ts';
+import { type ReceiverRecord, reachesAll } from '../../state/fsm/notify/receipts.ts';
 import type { NotifyTables } from '../../state/fsm/notify/rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { withResult } from '../alert-list.ts';
@@ -55,6 +55,8 @@ export class Deliveries {
   readonly #failed = new Map<string, FailedList>();
   /** The receivers whose rejected notifications are queued again as soon as nothing else waits for them. */
   readonly #toResend = new Set<string>();
+  /** The incidents as they were loaded, until the first write has stored the new names of their receivers. */
+  #loadedIncidents: NotifyTables['incidents'] | null;
   #sequence: number;
   /**
    * Sequence number of the newest notification that is saved in Raft. Newer notifications must not be sent
@@ -72,11 +74,14 @@ export class Deliveries {
       ]),
     );
     this.receivers = tables.receivers;
+    this.#loadedIncidents = tables.incidents;
     const failed = Map.groupBy(tables.failed.values(), ({ notification }) => notification.receiver);
     for (const [receiver, { isRemoved, changedClusterMs }] of tables.receivers) {
       if (isRemoved && changedClusterMs === undefined) continue;
       const openIncident = (id: string) => {
-        const incident = options.state().notify.incidents.get(nameOf({ receiver, id }));
+        const incident = (this.#loadedIncidents ?? options.state().notify.incidents).get(
+          nameOf({ receiver, id }),
+        );
         return incident?.hasEnded ? undefined : incident;
       };
       this.#failed.set(receiver, new FailedList(failed.get(receiver) ?? [], changes, openIncident));
@@ -109,6 +114,9 @@ export class Deliveries {
     this.#sequence += 1;
     const queued = { ...content, sequence: this.#sequence, epoch: epochOf(this.#options.state()) };
     this.#save(queued);
+    // The receiver may work again, and should then read of a failure before what has become of it.
+    if (this.outboxes.get(queued.receiver)?.isWaiting(queued.lane) === false)
+      this.#queueAgain(queued.receiver, this.#failed.get(queued.receiver)!.reportsBefore(queued));
     this.#route(queued, now);
   }
 
@@ -168,6 +176,7 @@ export class Deliveries {
   /** Reports that all notifications created so far are saved in Raft, which allows them to be sent. */
   saved(): void {
     this.#savedSequence = this.#sequence;
+    this.#loadedIncidents = null;
   }
 
   /**
@@ -267,19 +276,8 @@ export class Deliveries {
     for (const queued of inOrder) {
       this.#save(queued);
       this.#failed.get(receiver)!.remove(queued, unitOf(queued));
-      this.#changeReceipts(queued, () => ({ rejectedNumber: 0 }));
     }
     this.outboxes.get(receiver)!.addAgain(inOrder);
-  }
-
-  /** Changes the receipts of the notification's incidents, in the Raft command that moves the notification. */
-  #changeReceipts(queued: QueuedNotification, changeOf: (number: number) => ReceiptChange): void {
-    for (const [id, number] of incidentsOf(queued))
-      this.#changes.changeReceipt(
-        nameOf({ receiver: queued.receiver, id }),
-        changeOf(number),
-        unitOf(queued),
-      );
   }
 
   #save(queued: QueuedNotification): void {
@@ -308,23 +306,22 @@ export class Deliveries {
   ): void {
     const { sequence, receiver, incident, number, kind } = queued;
     this.#changes.remove('queued', `${sequence}`, unitOf(queued));
+    const failed = this.#failed.get(receiver);
+    // Nothing is kept of a receiver that was removed for good.
+    if (failed === undefined) return;
     const recent: RecentNotification = { sequence, receiver, incident, number, kind, ...end };
     this.#changes.put('recent', `${sequence % recentMax}`, recent);
-    const failed = this.#failed.get(receiver);
-    if (end.result === 'failed') {
-      failed?.put({ notification: queued, result: recent, ...(isPartlyAccepted && { isPartlyAccepted }) });
-      this.#changeReceipts(queued, (rejectedNumber) => ({ rejectedNumber }));
-    } else {
-      failed?.dropObsolete(
-        queued,
-        this.#options.receivers.some((each) => each.name === receiver && each.isForPeople),
+    const isForPeople = this.#options.receivers.some((each) => each.name === receiver && each.isForPeople);
+    if (end.result === 'failed')
+      failed.put(
+        { notification: queued, result: recent, ...(isPartlyAccepted && { isPartlyAccepted }) },
+        unitOf(queued),
       );
-      if (phaseOf(kind) !== 'resolved')
-        this.#changeReceipts(queued, (acceptedNumber) => ({
-          acceptedNumber,
-          ...(reportsFailures(queued) && { places }),
-        }));
-    }
+    else if (failed.dropObsolete(queued, isForPeople) && phaseOf(kind) !== 'resolved')
+      for (const [id, acceptedNumber] of incidentsOf(queued)) {
+        const change = { acceptedNumber, ...(reportsFailures(queued) && { places }) };
+        this.#changes.changeReceipt(nameOf({ receiver, id }), change, unitOf(queued));
+      }
     const counts = this.receivers.get(receiver);
     if (counts === undefined || counts.isRemoved) return;
     const next = { ...counts, [end.result]: counts[end.result] + 1 };

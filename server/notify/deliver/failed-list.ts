@@ -1,12 +1,13 @@
 /** The notifications of one receiver that were given up, and the rules for sending them again or dropping them. */
 
-import type { Incident } from '../../state/fsm/notify/incidents.ts';
+import type { Incident, ToldAlert } from '../../state/fsm/notify/incidents.ts';
 import {
   type FailedNotification,
   incidentsOf,
   type QueuedNotification,
   reportsFailures,
 } from '../../state/fsm/notify/notifications.ts';
+import { deliveryOf } from '../../state/fsm/notify/receipts.ts';
 import type { RecordChanges } from '../records/records.ts';
 import { isAboutAny, summaryWithout } from '../word/summary.ts';
 
@@ -59,8 +60,9 @@ export class FailedList {
 
   #expendable(): QueuedNotification[] {
     const all = this.all.map(({ notification }) => notification);
-    const reports = all.filter((each) => reportsFailures(each) && each.kind !== 'repeat');
-    const newest = new Map(reports.flatMap((each) => incidentsOf(each).map(([id]) => [id, each] as const)));
+    // If an incident has no report in the list, another notification may have taken its place in a backlog.
+    const ranked = [...all, ...all.filter(isReport)];
+    const newest = new Map(ranked.flatMap((each) => incidentsOf(each).map(([id]) => [id, each] as const)));
     const needed = new Set(newest.entries().flatMap(([id, each]) => (this.#openIncident(id) ? [each] : [])));
     return all.filter((each) => !needed.has(each));
   }
@@ -100,29 +102,78 @@ export class FailedList {
       );
   }
 
+  /** Returns the reports that an acknowledgement or a partial recovery follows, and does not replace. */
+  reportsBefore({ kind, incident }: QueuedNotification): FailedNotification[] {
+    if (kind !== 'acknowledged' && kind !== 'partly_resolved') return [];
+    return [...this.#bySequence.values()].filter(
+      ({ notification, isPartlyAccepted }) =>
+        !isPartlyAccepted &&
+        isReport(notification) &&
+        incidentsOf(notification).some(([id]) => id === incident),
+    );
+  }
+
   /**
-   * Drops what a delivered notification has made obsolete: the others of its incident, and its checks in a summary.
+   * Drops what a delivered notification has made obsolete: the others of its incidents, and its checks in a summary.
    * For people, so are the ended incidents of the same checks, whose recovery would read as the end of the present
-   * failure.
+   * failure. Returns false if a report of its incident stays, so that the receiver still lacks a failure.
    */
-  dropObsolete({ incident, alerts }: QueuedNotification, isForPeople: boolean): void {
-    const obsolete = new Set([incident]);
+  dropObsolete(delivered: QueuedNotification, isForPeople: boolean): boolean {
+    const { incident, alerts, open } = delivered;
+    const owed = new Set(this.#owedAfter(delivered));
+    const obsolete = new Set([incident, ...incidentsOf(delivered).map(([id]) => id)]);
     for (const { notification } of isForPeople ? this.#bySequence.values() : []) {
       const isSame = notification.total === 1 && isAboutAny(notification, alerts);
       if (isSame && ['resolved', 'steady'].includes(notification.kind)) obsolete.add(notification.incident);
     }
     for (const failed of this.#bySequence.values()) {
       const { notification } = failed;
-      if (notification.kind === 'summary' && isAboutAny(notification, alerts)) {
+      if (owed.has(failed)) {
+        // It must not call down what has recovered meanwhile.
+        if (open === undefined) continue;
+        const rest =
+          notification.kind === 'summary'
+            ? summaryWithout(notification, alerts)
+            : { ...notification, ...open };
+        if (rest.alerts.length > 0) this.put({ ...failed, notification: rest });
+      } else if (obsolete.has(notification.incident)) this.remove(notification);
+      else if (notification.kind === 'summary' && isAboutAny(notification, alerts)) {
         const rest = summaryWithout(notification, alerts);
         if (rest.alerts.length > 0) this.put({ ...failed, notification: rest });
-        else obsolete.add(notification.incident);
+        // A summary can stand for more problems than it lists.
+        else if (
+          !notification.covers?.some(([id]) => !obsolete.has(id) && this.#unacceptedNumbers(id).length > 0)
+        )
+          this.remove(notification);
       }
-      if (obsolete.has(notification.incident)) this.remove(notification);
     }
+    return owed.size === 0;
+  }
+
+  /** Returns the reports that the receiver still needs, although it has accepted a later notification. */
+  #owedAfter(delivered: QueuedNotification): FailedNotification[] {
+    const reports = this.reportsBefore(delivered);
+    if (reports.length === 0) return [];
+    const { incident, number } = delivered;
+    const lacking = this.#unacceptedNumbers(incident).filter((each) => each <= number);
+    const rejected = reports.map(({ notification }) => new Map(incidentsOf(notification)).get(incident)!);
+    // In a backlog, an acknowledgement can take the place of a newer report, and then counts as that report.
+    return lacking.length > 0 && Math.max(...lacking) <= Math.max(...rejected) ? reports : [];
+  }
+
+  /** Returns the numbers of the notifications that report the alerts which the receiver has not accepted. */
+  #unacceptedNumbers(id: string): number[] {
+    const incident = this.#openIncident(id);
+    const isAccepted = (told: ToldAlert) => deliveryOf(incident!, told, undefined) === 'accepted';
+    return [...new Set(incident?.alerts.flatMap((told) => (isAccepted(told) ? [] : told.number!)))];
   }
 
   #isAboutOpen(notification: QueuedNotification): boolean {
     return incidentsOf(notification).some(([id]) => this.#openIncident(id) !== undefined);
   }
+}
+
+/** Whether the notification may be the first one about a failure. */
+function isReport(notification: QueuedNotification): boolean {
+  return reportsFailures(notification) && notification.kind !== 'repeat';
 }

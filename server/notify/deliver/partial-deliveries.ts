@@ -20,7 +20,7 @@ export class PartialDeliveries {
    * An entry is kept even after its notification was given up, because `rollcall notify failed --retry` may
    * send the notification again.
    */
-  readonly #entries = new Map<string, { readonly accepted: readonly string[]; readonly sinceMs: number }>();
+  readonly #entries = new Map<string, { readonly accepted: readonly string[]; readonly sinceMs?: number }>();
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
@@ -43,6 +43,8 @@ export class PartialDeliveries {
     this.#entries.set(key, { accepted: result.accepted, sinceMs });
     if (this.#entries.size > entriesMax) this.#entries.delete(this.#entries.keys().next().value!);
     if (this.#clock.nowMs() - sinceMs < retryMinutes * 60_000) return result;
+    // If it is sent again, as to a corrected address, greylisting needs its time anew.
+    this.#entries.set(key, { accepted: result.accepted });
     return { kind: 'rejected', reason: `after ${retryMinutes} minutes still ${result.reason}` };
   }
 }

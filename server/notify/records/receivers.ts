@@ -11,6 +11,7 @@ import { openWarnings } from '../../state/fsm/cluster/server-warnings.ts';
 import { ruleOf } from '../../state/fsm/former-rules.ts';
 import { untoldName } from '../../state/fsm/notify/flaps.ts';
 import { nameOf } from '../../state/fsm/notify/incidents.ts';
+import { incidentsOf } from '../../state/fsm/notify/notifications.ts';
 import type { ReceiverRecord } from '../../state/fsm/notify/receipts.ts';
 import { type NotifyTables, type Rows, tablesOf } from '../../state/fsm/notify/rows.ts';
 import { keepsRemovedReceivers, noteOfDefaults, withReceipts } from '../../state/fsm/notify/table.ts';
@@ -61,8 +62,11 @@ export function tablesFor(
       });
   }
   for (const receiver of receivers) {
-    const { name, destination = '', places } = receiver;
+    const { name, destination = '' } = receiver;
     const saved = records.get(name);
+    // A file that cannot be read now most likely still has the same URL.
+    const isUnread = receiver.places?.length === 0 && saved?.destination === destination;
+    const places = isUnread ? saved.places : receiver.places;
     const isNew = saved?.isRemoved && saved.destination !== '' && !isSame(saved, receiver);
     if (isNew) edit.clear(name);
     const { isRemoved: _, ...kept } = (!isNew && saved) || newRecord;
@@ -70,7 +74,9 @@ export function tablesFor(
     const next = { ...kept, destination, ...note, ...(places && { places }) };
     const hasMoved =
       saved && (saved.destination !== destination || !isSameData(saved.places ?? places, places));
-    if (hasMoved) edit.namePlaces(name, saved.destination, saved.places ?? earlier?.get(name)?.places);
+    const before = saved?.places ?? earlier?.get(name)?.places;
+    if (hasMoved) edit.namePlaces(name, saved.destination, before);
+    if (hasMoved && places?.some((place) => !before?.includes(place))) edit.reopenMails(name);
     edit.put('receivers', name, hasMoved ? { ...next, changedClusterMs: now.clusterMs } : next);
   }
   return edit.tables;
@@ -129,7 +135,7 @@ class Edit {
 
   /** Moves the receiver's own row last, so that the next leader finishes a rename that was saved only in part. */
   rename(old: string, receiver: string): void {
-    const { incidents, queued, failed, receivers } = this.tables;
+    const { incidents, queued, failed, recent, receivers } = this.tables;
     for (const [name, incident] of [...incidents]) {
       if (incident.receiver !== old) continue;
       const moved = { ...incident, receiver };
@@ -147,6 +153,8 @@ class Edit {
           result: { ...result, receiver },
         });
     }
+    for (const [key, each] of recent)
+      if (each.receiver === old) this.put('recent', key, { ...each, receiver });
     this.put('receivers', receiver, receivers.get(old)!);
     this.remove('receivers', old, `receivers/${receiver}`);
   }
@@ -160,11 +168,21 @@ class Edit {
     }
   }
 
+  /** A mail that some recipients have accepted is not sent again, except for an open problem and a new address. */
+  reopenMails(receiver: string): void {
+    const isOpen = (id: string) => this.tables.incidents.get(nameOf({ receiver, id }))?.hasEnded === false;
+    for (const [key, { isPartlyAccepted, ...mail }] of this.tables.failed) {
+      if (!isPartlyAccepted || mail.notification.receiver !== receiver) continue;
+      if (incidentsOf(mail.notification).some(([id]) => isOpen(id))) this.put('failed', key, mail);
+    }
+  }
+
   /** Removes what the receiver was sent and has rejected. `Deliveries` gives up what is still queued. */
   clear(receiver: string): void {
-    const { incidents, failed, flaps } = this.tables;
+    const { incidents, failed, flaps, recent } = this.tables;
     for (const key of flaps.keys()) if (key.startsWith(untoldName(receiver, ''))) this.remove('flaps', key);
     for (const [key, each] of incidents) if (each.receiver === receiver) this.remove('incidents', key);
     for (const [key, each] of failed) if (each.notification.receiver === receiver) this.remove('failed', key);
+    for (const [key, each] of recent) if (each.receiver === receiver) this.remove('recent', key);
   }
 }

@@ -55,7 +55,7 @@ test('messages use the link and the time zone of the web page, unless a file has
   ]);
 });
 
-test('a message that waited for a removed receiver says why it was not delivered', async () => {
+test('a removed receiver leaves neither its results nor the message that waited for it', async () => {
   const { system, wait, setShop } = await startSystem(1, noRules);
   await apply(system, { receivers: forEverything });
   system.receivers.block(system.servers, ['unsteady']);
@@ -64,9 +64,7 @@ test('a message that waited for a removed receiver says why it was not delivered
   await apply(system, { receivers: [steady] }, true);
   await wait(20);
   const { Recent } = await callLeader(system, 'GET /v1/notify/status', { param: '', query: '' });
-  expect(Recent).toContainEqual(
-    expect.objectContaining({ Receiver: 'unsteady', Detail: 'the receiver was removed' }),
-  );
+  expect(new Set(Recent.map(({ Receiver }) => Receiver))).toEqual(new Set(['steady']));
   expect(await callLeader(system, 'GET /v1/notify/failed', { param: '', query: '' })).toEqual([]);
 });
 

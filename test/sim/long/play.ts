@@ -246,10 +246,10 @@ export class LongPlay {
     // An open warning about the servers notes that nothing more is sent to the receiver.
     const givenUp = JSON.stringify({ name: action.receiver, sent: 2 });
     const search = () => {
-      // The lists of acknowledgements and of the last 100 notifications are history, which newer rows push out.
+      // The list of acknowledgements is history, which newer rows push out.
       const left = viewState(this.#state).records.find(
         ([kind, row]) =>
-          !['acknowledgement', 'recentNotification'].includes(kind) &&
+          kind !== 'acknowledgement' &&
           new RegExp(`["/]${action.receiver}["/]`).test(JSON.stringify(row).replace(givenUp, '')),
       );
       if (left === undefined) return;

@@ -34,7 +34,6 @@ import {
 import { followedZones } from '../../../leader/follow-timezone.ts';
 import { explain, knownSubject, withOnlyCheck } from '../../../notify/decide/explain.ts';
 import { recipientsOf } from '../../../notify/decide/routing/routing.ts';
-import { unknownReceiver } from '../../../notify/deliver/deliveries.ts';
 import { relay } from '../../../notify/deliver/relay.ts';
 import { receiverHint, sendSample } from '../../../notify/deliver/sample.ts';
 import type { Receiver } from '../../../notify/notification.ts';
@@ -45,7 +44,6 @@ import { countEvents } from '../../../state/fsm/offset-gaps.ts';
 import { parsedOrNull } from '../../../state/fsm/parsed-rows.ts';
 import { isUnrouted } from '../../../state/fsm/problems/servers.ts';
 import { problemSubjectOf } from '../../../state/fsm/problems/subject.ts';
-import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, idempotentWrite, localRead } from '../method.ts';
 import { leaderTasksOf, type MethodContext } from './context.ts';
 
@@ -141,7 +139,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
             Unrouted: !routed.has(each.name),
             Gets: brief ? '' : shareText(each.name, rules, definitions),
           })) ?? [],
-        Recent: recent.map((each) => resultJson(each, consensus.fsm.state)),
+        Recent: recent.map(resultJson),
       };
     },
   },
@@ -205,9 +203,7 @@ export const notifyMethods = defineMethods(notifyRpc, {
     idempotency: 'read',
     handle: (_, { consensus }) => {
       const failed = [...consensus.fsm.state.notify.failed.values()].map(({ result }) => result);
-      return failed
-        .sort((a, b) => a.sequence - b.sequence)
-        .map((each) => resultJson(each, consensus.fsm.state));
+      return failed.sort((a, b) => a.sequence - b.sequence).map(resultJson);
     },
   },
   'PUT /v1/notify/retry': {
@@ -245,12 +241,7 @@ function receiverJson(receiver: ReceiverStatus): ApiReceiver {
   };
 }
 
-function resultJson(
-  result: NotificationResult,
-  { appliedNotify, servers }: Readonly<State>,
-): ApiNotification {
-  // If each server has its own rules, the receiver may only be missing in the files of this leader.
-  const wasRemoved = result.detail === unknownReceiver && (appliedNotify !== '' || servers.size <= 1);
+function resultJson(result: NotificationResult): ApiNotification {
   return {
     Time: isoTime(result.atWallMs),
     Receiver: result.receiver,
@@ -259,6 +250,6 @@ function resultJson(
     Kind: result.kind,
     Title: result.title,
     Result: result.result,
-    Detail: wasRemoved ? 'the receiver was removed' : result.detail,
+    Detail: result.detail,
   };
 }

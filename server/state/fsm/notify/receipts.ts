@@ -11,7 +11,7 @@ import { list, number, text } from './fields.ts';
 export const receipt = z.object({
   /** The number of the newest notification of the incident that the receiver has accepted; 0 if none. */
   acceptedNumber: count,
-  /** The number of the newest one that was given up, and has not been queued again; 0 if none. */
+  /** The number of the newest one that was given up and is kept; 0 if none. Only `noteRejections` sets it. */
   rejectedNumber: count,
   /** The places at which the failures of the incident were last accepted. See `placesOf`. */
   places: list(text),
@@ -61,9 +61,9 @@ export function reachesAll(places: readonly string[], receiver: ReceiverRecord |
 
 /** Returns the receipt after a change. The acceptance of an older notification takes nothing back. */
 export function changedReceipt(before: Receipt, change: ReceiptChange): Receipt {
-  const { acceptedNumber = 0, rejectedNumber = before.rejectedNumber, places = before.places } = change;
-  return { acceptedNumber: Math.max(acceptedNumber, before.acceptedNumber), rejectedNumber, places };
+  const { acceptedNumber = 0, places = before.places } = change;
+  return { ...before, acceptedNumber: Math.max(acceptedNumber, before.acceptedNumber), places };
 }
 
-export const receiptChange = receipt.partial();
+export const receiptChange = receipt.omit({ rejectedNumber: true }).partial();
 export type ReceiptChange = Readonly<z.infer<typeof receiptChange>>;

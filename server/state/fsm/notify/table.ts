@@ -13,7 +13,13 @@ import type { MemberState } from '../site-members.ts';
 import { defineTable, type RecordDefinition, sortedEntries } from '../table.ts';
 import { flap } from './flaps.ts';
 import { type Incident, incident, nameOf, type WrittenIncident } from './incidents.ts';
-import { failedNotification, queuedNotification, recentNotification } from './notifications.ts';
+import {
+  type FailedNotification,
+  failedNotification,
+  incidentsOf,
+  queuedNotification,
+  recentNotification,
+} from './notifications.ts';
 import { problemRecord } from './problem-records.ts';
 import { changedReceipt, noReceipt, type ReceiverRecord, receiverRecord } from './receipts.ts';
 import {
@@ -100,6 +106,7 @@ function applyStore(
   if (receipts === null && rows.length > 0 && ruleOf(change.state, storesReceipts)())
     return reject('BUSY', 'the upgrade was finalized during this write: try again');
   for (const update of updates) applyUpdate(change, update);
+  const changed = changedRejections(notify, rows);
   for (const [table, key, row] of rows) {
     if (row === null) notify[table].delete(key);
     else if (table === 'incidents') notify.incidents.set(key, completed(row, notify.incidents.get(key)));
@@ -110,7 +117,40 @@ function applyStore(
     if (stored)
       notify.incidents.set(name, { ...stored, receipt: changedReceipt(stored.receipt ?? noReceipt, answer) });
   }
+  if (changed.size > 0 && ruleOf(change.state, storesReceipts)()) noteRejections(notify, changed);
   return {};
+}
+
+/** Returns the keys of the incidents whose failed notifications these rows may change. */
+function changedRejections({ incidents, failed }: NotifyTables, rows: NotifyBatch['rows']): Set<string> {
+  const namesIn = (row: FailedNotification | null | undefined) =>
+    row
+      ? incidentsOf(row.notification).map(([id]) => nameOf({ receiver: row.notification.receiver, id }))
+      : [];
+  const names = rows.flatMap(([table, key, row]) => {
+    if (table === 'failed') return [...namesIn(failed.get(key)), ...namesIn(row)];
+    // The incident of a renamed receiver brings its receipt along.
+    return table === 'incidents' && row?.receipt && !incidents.has(key) ? key : [];
+  });
+  return new Set(names);
+}
+
+/**
+ * Brings the receipts of these incidents into line with the failed notifications. The leader does not write this
+ * itself, so that a problem cannot be shown as rejected while `rollcall notify failed` lacks its notification.
+ */
+function noteRejections({ incidents, failed }: NotifyTables, names: ReadonlySet<string>): void {
+  const numbers = new Map(names.values().map((name) => [name, 0]));
+  for (const { notification } of failed.values())
+    for (const [id, number] of incidentsOf(notification)) {
+      const name = nameOf({ receiver: notification.receiver, id });
+      if (number > (numbers.get(name) ?? Infinity)) numbers.set(name, number);
+    }
+  for (const [name, rejectedNumber] of numbers) {
+    const stored = incidents.get(name);
+    if (stored)
+      incidents.set(name, { ...stored, receipt: { ...(stored.receipt ?? noReceipt), rejectedNumber } });
+  }
 }
 
 /**
@@ -153,7 +193,9 @@ function mergedTables(present: NotifyTables, restored: NotifyTables, isSameLog: 
       notifiedClusterMs: 0,
       changedClusterMs: 0,
     }));
-    incidents.set(nameOf(saved), { ...saved, notifiedClusterMs: 0, alerts });
+    // The failed notifications are not restored.
+    const receipt = saved.receipt && { receipt: { ...saved.receipt, rejectedNumber: 0 } };
+    incidents.set(nameOf(saved), { ...saved, notifiedClusterMs: 0, alerts, ...receipt });
   }
   // The notifications of an old snapshot have not been validated.
   for (const { number, receiver, incident: id } of restored.queued.values())

@@ -82,6 +82,89 @@ describe('a rejected message about an open problem', () => {
     expect(['disk', 'load'].map((id) => run.listed(id).notified)).toEqual([['ops'], []]);
   });
 
+  /** The receiver has accepted `disk`, and rejected the message that adds `load` to its group. */
+  function withRejectedAddition(): Scenario {
+    const run = started({ ...only('a'), routes: [{ receiver: 'ops', group: 'node' }] });
+    run.disk('critical', 60);
+    run.answer = rejected;
+    run.check('load', { status: 'critical' });
+    run.seconds(600);
+    run.take();
+    return run;
+  }
+
+  const followUps: Array<[string, (run: Scenario) => void]> = [
+    ['partly_resolved', (run) => run.disk('passing')],
+    [
+      'acknowledged',
+      (run) => {
+        for (const check of ['disk', 'load'])
+          run.write({ kind: 'notify.acknowledge', incident: '', node: 'web', check, by: 'ann' });
+      },
+    ],
+  ];
+
+  test.each(followUps)('in a group is sent again ahead of the message %s', (kind, cause) => {
+    const run = withRejectedAddition();
+    run.answer = delivered;
+    cause(run);
+    run.seconds(600);
+    expect(run.sent.map((each) => each.kind)).toEqual(['firing', kind]);
+    expect(run.listed('load').notified).toEqual(['ops']);
+  });
+
+  test.each(followUps)('in a group outlasts the accepted message %s', (kind, cause) => {
+    const run = withRejectedAddition();
+    run.answer = (queued) => (queued.kind === 'firing' ? rejected() : delivered());
+    cause(run);
+    run.seconds(600);
+    expect(run.sent.splice(0).at(-1)!.kind).toBe(kind);
+    expect(run.listed('load')).toMatchObject({ notified: [], withheld: { text: 'rejected by ops' } });
+    run.answer = delivered;
+    run.restart();
+    run.seconds(10);
+    const failing = kind === 'acknowledged' ? ['disk', 'load'] : ['load'];
+    expect(run.sent.map(({ alerts }) => alerts.map(({ check }) => check).sort())).toEqual([failing]);
+    expect(run.listed('load').notified).toEqual(['ops']);
+  });
+
+  test('in a group is dropped when its own problem has ended', () => {
+    const run = withRejectedAddition();
+    run.answer = (queued) => (queued.kind === 'firing' ? rejected() : delivered());
+    run.check('load', { status: 'passing' });
+    run.seconds(600);
+    expect(tablesOf(run).failed.size).toBe(0);
+  });
+
+  test('in a mass failure outlasts the recovery of a part', () => {
+    const run = started(only('a'));
+    const hosts = Array.from({ length: 50 }, (_, n) => `host-${n}`);
+    run.answer = ({ kind }) => (kind === 'partly_resolved' ? delivered() : rejected());
+    for (const host of hosts) run.set(host, 'critical');
+    run.seconds(600);
+    for (const host of hosts.slice(0, 30)) run.set(host, 'passing');
+    run.seconds(600);
+    expect(run.sent.splice(0).map(({ kind }) => kind)).toContain('partly_resolved');
+    expect(run.listed('up')).toMatchObject({ notified: [], withheld: { text: 'rejected by ops' } });
+    run.answer = delivered;
+    run.restart();
+    run.seconds(60);
+    expect(run.sent.map(({ total }) => total)).toContain(20);
+    expect(run.listed('up').notified).toEqual(['ops']);
+  });
+
+  test('is sent after days to a receiver that is renamed', () => {
+    const run = started(only('a'));
+    run.answer = rejected;
+    run.disk('critical', 10);
+    run.take();
+    run.withoutLeader(3 * 86_400);
+    run.answer = delivered;
+    run.restart({ receivers: [hook('new', 'a')] });
+    run.seconds(10);
+    expect(run.take()).toEqual(['new firing 1: web (1)']);
+  });
+
   test('in a summary is sent again after days, and counts as sent only then', () => {
     const run = started(only('a'), { isForPeople: true, waitingMax: 50 });
     const ids = Array.from({ length: 22 }, (_, n) => `c${n}`);
@@ -183,14 +266,43 @@ describe('a receiver with another destination', () => {
     expect(run.listed('disk')).toMatchObject({ notified: [], withheld: { reason: 'acknowledged' } });
   });
 
+  const mail = (...to: string[]) => ({
+    type: 'email' as const,
+    name: 'ops',
+    server: 'smtp:25',
+    from: 'a@b.c',
+    to,
+  });
+
+  test('gets a mail that was given up for a mistyped one of its recipients', () => {
+    const run = started({ receivers: [mail('ann@b.c', 'bob@typo')] });
+    run.answer = () => ({ kind: 'retry', reason: '450 domain not found', accepted: ['ann@b.c'] });
+    run.disk('critical', 10);
+    run.answer = rejected;
+    run.seconds(120);
+    run.take();
+    run.answer = delivered;
+    run.restart();
+    run.seconds(10);
+    expect(run.take()).toEqual([]);
+    run.restart({ receivers: [mail('ann@b.c', 'bob@b.c')] });
+    run.seconds(10);
+    expect(run.take()).toEqual(['ops firing 1: web (1)']);
+    expect(run.listed('disk').notified).toEqual(['ops']);
+  });
+
+  test('gets a problem that was sent after its file could not be read for a time', () => {
+    const run = started(only('a'), { places: ['first'] });
+    run.traits = { places: [] };
+    run.restart();
+    run.disk('critical', 10);
+    run.traits = { places: ['second'] };
+    run.restart();
+    run.seconds(10);
+    expect(run.take()).toEqual(['ops firing 1: web (1)', 'ops firing 2: web (1)']);
+  });
+
   test('sends the open problem only to the added recipient of a mail', () => {
-    const mail = (...to: string[]) => ({
-      type: 'email' as const,
-      name: 'ops',
-      server: 'smtp:25',
-      from: 'a@b.c',
-      to,
-    });
     const run = started({ receivers: [mail('ann@b.c')] });
     run.disk('critical', 10);
     run.restart({ receivers: [mail('ann@b.c', 'bob@b.c')] });
@@ -211,12 +323,10 @@ describe('a removed receiver', () => {
     receivers: [hook('ops'), hook('old')],
     routes: [{ receiver: ['ops', 'old'] }],
   };
-  const rowsOfOld = (run: Scenario) => {
-    const { recent: _, ...tables } = tablesOf(run);
-    return Object.values(tables).flatMap((rows) =>
+  const rowsOfOld = (run: Scenario) =>
+    Object.values(tablesOf(run)).flatMap((rows) =>
       [...rows].filter((row) => JSON.stringify(row).includes('"old"')),
     );
-  };
 
   test.each([delivered, unreachable, rejected])('leaves no row behind', (answer) => {
     const run = started(both);
@@ -227,6 +337,15 @@ describe('a removed receiver', () => {
     run.seconds(5);
     expect(rowsOfOld(run)).toEqual([]);
     expect(run.listed('disk')).toMatchObject({ notified: ['ops'], withheld: null });
+  });
+
+  test('differs from a renamed one, which takes all its rows along', () => {
+    const run = started(both);
+    run.disk('critical', 10);
+    run.restart({ receivers: [hook('ops'), hook('new', 'old')], routes: [{ receiver: ['ops', 'new'] }] });
+    run.seconds(5);
+    expect(rowsOfOld(run)).toEqual([]);
+    expect([...tablesOf(run).recent.values()].map(({ receiver }) => receiver).sort()).toEqual(['new', 'ops']);
   });
 
   test('that is added again gets the open problems', () => {

@@ -296,7 +296,18 @@ test('a restore brings back the rows of every table that is restored, and raises
   // Enrolled hosts are restored only into a cluster with the same CA.
   harness.fsm.replace({ ...harness.fsm.state, caFingerprint: state.caFingerprint });
   restore(harness, state);
-  const changedByRestore = new Set(['index', 'createIndex', 'modifyIndex', 'journalId', 'revision']);
+  // No incident counts as rejected, because the failed notifications are left out.
+  const rejected = (of: State) =>
+    [...of.notify.incidents.values()].filter(({ receipt }) => receipt?.rejectedNumber);
+  expect([state, harness.fsm.state].map((each) => rejected(each).length)).toEqual([1, 0]);
+  const changedByRestore = new Set([
+    'index',
+    'createIndex',
+    'modifyIndex',
+    'journalId',
+    'revision',
+    'rejectedNumber',
+  ]);
   // These are merged by time: see `test/server/state/fsm/availability/record.slow.test.ts`.
   // A cluster keeps its own steps of the clock: see `clock.test.ts`.
   // Its subscribers have not heard what another cluster has announced.
