@@ -18,7 +18,8 @@ import { IndexColumns, type IndexedEvent } from './index-columns.ts';
 import type { IndexFiles } from './index-files.ts';
 import type { EventSource } from './subscription.ts';
 
-export type IndexSource = Pick<EventSource, 'logId' | 'first' | 'last' | 'read'>;
+export type IndexSource = Pick<EventSource, 'logId' | 'first' | 'last' | 'read'> &
+  Partial<Pick<EventLog, 'repairing'>>;
 
 const page: PageLimits = { limit: 1_000, bytesMax: 1024 * 1024 };
 /**
@@ -140,6 +141,7 @@ export class EventIndex {
   async #readOn(signal: AbortSignal | undefined): Promise<boolean> {
     const source = this.#source;
     while (!signal?.aborted) {
+      while (source.repairing) await source.repairing;
       // Rebuild the index if the log was replaced, or if older events were fetched from another server.
       if (source.logId !== this.#logId || source.first < this.#sourceFirst) this.#begin();
       this.#sourceFirst = source.first;

@@ -133,6 +133,11 @@ export class EventLog {
     return this.#ranges.damage;
   }
 
+  /** See `LogRanges.repairing`. */
+  get repairing(): Promise<unknown> | null {
+    return this.#ranges.repairing;
+  }
+
   get closedSegments(): ClosedSegment[] {
     return this.#ranges.closedSegments;
   }

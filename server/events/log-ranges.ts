@@ -62,6 +62,7 @@ export class LogRanges {
   readonly #unwritten: WriteBehind<StoredEvent>;
   readonly #damage: LogCorruption[] = [];
   #changes: Promise<unknown> = Promise.resolve();
+  #isSplitting = false;
 
   private constructor(disk: Disk, folder: string, logId: string, options: LogRangesOptions) {
     this.#disk = disk;
@@ -101,6 +102,11 @@ export class LogRanges {
    */
   get damage(): readonly LogCorruption[] {
     return this.#damage;
+  }
+
+  /** While damage is being set aside, the intact events around it seem to be missing. Resolves after that. */
+  get repairing(): Promise<unknown> | null {
+    return this.#isSplitting ? this.#changes : null;
   }
 
   get last(): number {
@@ -273,11 +279,14 @@ export class LogRanges {
     await this.#change(async () => {
       // Do nothing if another reader has found the same damage first and has already replaced this range.
       if (!this.#ranges.includes(range)) return;
+      this.#isSplitting = true;
       try {
         await this.#splitRange(range, damage);
       } catch (cause) {
         const text = `cannot rename the damaged file ${damage.file}: ${messageOf(cause)}`;
         throw new ExpectedError('CANNOT_WRITE', text, { cause });
+      } finally {
+        this.#isSplitting = false;
       }
     });
   }

@@ -173,6 +173,21 @@ test('a damaged segment is still found after a start, although its index is stor
   expect(second.index.columns.first).toBe(second.log.first);
 });
 
+test('a request waits while a damaged segment is set aside, and gets the events after it', async () => {
+  const { disk, log, index } = await filled();
+  await index.catchUp();
+  const segments = disk.paths().filter((path) => path.endsWith('.log'));
+  disk.flipBit(segments.sort()[1]!, 3_000);
+  const verifying = log.verify();
+  for (let turns = 0; log.first <= last && turns < 100_000; turns++) await Promise.resolve();
+  expect(log.first).toBe(last + 1);
+  await index.catchUp();
+  const seen = [...index.columns.upTo(Infinity)].length;
+  await verifying;
+  expect(seen).toBeGreaterThan(0);
+  expect(seen).toBe(last + 1 - log.first);
+});
+
 test('a request gets the whole index also if the background work is stopped', async () => {
   const { index } = await start((await filled()).disk);
   const stopped = new AbortController();

@@ -74,12 +74,13 @@ export const eventMethods = defineMethods(eventRpc, {
  * Searches the event log. If this server lacks older events, for example because it joined later, it forwards
  * the search to a server that has them. If no server has them, they are reported as a gap.
  */
-async function searchWholeLog(
-  search: EventSearch,
-  { consensus: { history, fsm, events }, context, caller }: MethodRequest,
-): Promise<FoundEvents> {
+async function searchWholeLog(search: EventSearch, request: MethodRequest): Promise<FoundEvents> {
+  const { consensus, context, caller } = request;
+  const { history, fsm, events } = consensus;
   requireEventRead(caller.access());
+  while (events.repairing) await events.repairing;
   const { missing } = events;
+  const damageBefore = events.damage.length;
   for (const id of missing === null || caller.kind === 'server' ? [] : context.otherServers()) {
     try {
       const server = context.rpc(id);
@@ -91,6 +92,8 @@ async function searchWholeLog(
   }
   const ports = { index: history.index, clock: context.clock, state: () => fsm.state };
   const found = await searchEvents(ports, search, caller.access());
+  // The search has skipped the damaged events. Another server may have them, or else they are a gap.
+  if (events.damage.length > damageBefore) return searchWholeLog(search, request);
   const reason = 'these events are missing on the server that answered';
   const lacking = missing === null ? [] : [{ from: missing.from, to: events.first - 1, reason }];
   return {
