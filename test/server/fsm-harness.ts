@@ -176,10 +176,14 @@ export function put(revision: number, check: OwnCheck): JournalRecord {
   return { kind: 'check.put', revision, observedAtWallMs: startMs + revision, check };
 }
 
-/** Prepares an entry as a server does. Throws if that changes anything that a reader could see. */
+/**
+ * Prepares an entry as a server does. Throws if that changes anything that a reader could see, or the uploaded rows,
+ * from which a server would begin again after a snapshot and a crash.
+ */
 function prepareUnseen(fsm: Fsm, entry: Entry): void {
   if (fsm.prepare(entry, () => true)) return;
-  const seen = () => encode(viewState({ ...fsm.state, pendingRestore: null }).records);
+  const seen = () =>
+    encode([viewState({ ...fsm.state, pendingRestore: null }).records, fsm.state.pendingRestore?.records]);
   const before = seen();
   fsm.prepare(entry, () => false);
   deepEqual(seen(), before);
