@@ -10,7 +10,7 @@ import { tryParseJson } from '../../../proto/parse/try-parse-json.ts';
 import { openWarnings } from '../../state/fsm/cluster/server-warnings.ts';
 import { ruleOf } from '../../state/fsm/former-rules.ts';
 import { untoldName } from '../../state/fsm/notify/flaps.ts';
-import { nameOf } from '../../state/fsm/notify/incidents.ts';
+import { isOnlyNamed, nameOf } from '../../state/fsm/notify/incidents.ts';
 import { incidentsOf } from '../../state/fsm/notify/notifications.ts';
 import type { ReceiverRecord } from '../../state/fsm/notify/receipts.ts';
 import { type NotifyTables, type Rows, tablesOf } from '../../state/fsm/notify/rows.ts';
@@ -76,7 +76,11 @@ export function tablesFor(
       saved && (saved.destination !== destination || !isSameData(saved.places ?? places, places));
     const before = saved?.places ?? earlier?.get(name)?.places;
     if (hasMoved) edit.namePlaces(name, saved.destination, before);
-    if (hasMoved && places?.some((place) => !before?.includes(place))) edit.reopenMails(name);
+    if (hasMoved && places?.some((place) => !before?.includes(place))) {
+      edit.reopenMails(name);
+      edit.dropReminders(name);
+      if (before?.every((place) => !places.includes(place))) edit.dropNamed(name);
+    }
     edit.put('receivers', name, hasMoved ? { ...next, changedClusterMs: now.clusterMs } : next);
   }
   return edit.tables;
@@ -175,6 +179,20 @@ class Edit {
       if (!isPartlyAccepted || mail.notification.receiver !== receiver) continue;
       if (incidentsOf(mail.notification).some(([id]) => isOpen(id))) this.put('failed', key, mail);
     }
+  }
+
+  /** A new place gets `firing` for each open problem, and must not read "still down" before that. */
+  dropReminders(receiver: string): void {
+    const { queued, failed } = this.tables;
+    const fits = (each: Rows['queued']) => each.receiver === receiver && each.kind === 'repeat';
+    for (const [key, each] of queued) if (fits(each)) this.remove('queued', key);
+    for (const [key, each] of failed) if (fits(each.notification)) this.remove('failed', key);
+  }
+
+  /** Forgets the outages that a warning has named to a former destination, so that it names them again. */
+  dropNamed(receiver: string): void {
+    for (const [key, each] of this.tables.incidents)
+      if (each.receiver === receiver && isOnlyNamed(each)) this.remove('incidents', key);
   }
 
   /** Removes what the receiver was sent and has rejected. `Deliveries` gives up what is still queued. */

@@ -5,7 +5,8 @@ import { judge } from '../model/judge.ts';
 import { thing } from '../pairs/fleet.ts';
 import { LongPlay } from './play.ts';
 
-const blog = thing('website', 'blog');
+const router = thing('website', 'router');
+const blog = thing('website', 'blog', { dependsOn: router });
 const click = (receiver: string): Action => ({
   atS: 1_060,
   what: 'is acknowledged by link',
@@ -17,6 +18,33 @@ const moves = (receiver: string, atS: number): Action => ({
   what: 'gets another destination',
   receiver,
 });
+
+/** Plays a story, and expects that it violates no rule. */
+async function judged(steps: Partial<History>) {
+  const history: History = {
+    fleet: { servers: 1, groups: [[router, blog]] },
+    teams: { ofShop: [blog], refusals: [] },
+    warnings: [],
+    failures: [{ thing: blog, how: 'fails', fromS: 1_000, toS: 2_200 }],
+    quiets: [],
+    actions: [],
+    programs: [
+      { name: 'subscriber', delayS: 0 },
+      { name: 'pager', delayS: 30 },
+      { name: 'boss', delayS: 330, escalatedFrom: 'pager' },
+      { name: 'siren', delayS: 0, node: 'blog', repeatS: 900 },
+      { name: 'night', delayS: 400, node: 'blog', escalatedFrom: 'siren' },
+      { name: 'tickets', delayS: 0 },
+    ],
+    isExact: true,
+    endS: 4_000,
+    ...steps,
+  };
+  const play = new LongPlay(history);
+  const observed = await play.run();
+  expect([...play.violations.list, ...judge(history, observed)]).toEqual([]);
+  return observed;
+}
 
 /** Each story lists the kinds of messages that some receivers get at their last destination. */
 test.each<[string, Partial<History>, Record<string, string>]>([
@@ -43,6 +71,49 @@ test.each<[string, Partial<History>, Record<string, string>]>([
       teams: { ofShop: [blog], refusals: [{ receiver: 'shop', fromS: 990, toS: 1_500, isRejection: true }] },
     },
     { shop: 'firing resolved' },
+  ],
+  [
+    'a program moves while its former destination refuses a reminder',
+    {
+      actions: [moves('siren', 2_000)],
+      teams: { ofShop: [], refusals: [{ receiver: 'siren', fromS: 1_800, toS: 2_000 }] },
+    },
+    { siren: 'firing resolved' },
+  ],
+  [
+    'a program moves after its former destination has rejected a reminder',
+    {
+      actions: [moves('siren', 2_000)],
+      teams: { ofShop: [], refusals: [{ receiver: 'siren', fromS: 1_800, toS: 2_000, isRejection: true }] },
+    },
+    { siren: 'firing resolved' },
+  ],
+  [
+    'a program moves while a failed parent holds the problem back',
+    {
+      actions: [moves('siren', 1_500)],
+      failures: [
+        { thing: router, how: 'fails', fromS: 1_200, toS: 2_500 },
+        { thing: blog, how: 'fails', fromS: 1_000, toS: 3_000 },
+      ],
+    },
+    {},
+  ],
+  [
+    'a program moves after an acknowledgement, which a restore then ends',
+    {
+      actions: [
+        { atS: 1_300, what: 'is acknowledged', thing: blog },
+        moves('siren', 1_400),
+        { atS: 2_050, what: 'the servers are restored', backupS: 1_500 },
+      ],
+      failures: [{ thing: blog, how: 'fails', fromS: 1_000, toS: 2_600 }],
+      programs: [
+        { name: 'subscriber', delayS: 0 },
+        { name: 'siren', delayS: 180, node: 'blog', repeatS: 600 },
+      ],
+    },
+    { siren: 'firing resolved' },
   ],
   [
     'the chat on duty moves while another chat is broken',
@@ -74,32 +145,22 @@ test.each<[string, Partial<History>, Record<string, string>]>([
     { tickets: 'firing firing resolved' },
   ],
 ])('%s', async (_, steps, expected) => {
-  const history: History = {
-    fleet: { servers: 1, groups: [[blog]] },
-    teams: { ofShop: [blog], refusals: [] },
-    warnings: [],
-    failures: [{ thing: blog, how: 'fails', fromS: 1_000, toS: 2_200 }],
-    quiets: [],
-    actions: [],
-    programs: [
-      { name: 'subscriber', delayS: 0 },
-      { name: 'pager', delayS: 30 },
-      { name: 'boss', delayS: 330, escalatedFrom: 'pager' },
-      { name: 'siren', delayS: 0, node: 'blog', repeatS: 900 },
-      { name: 'night', delayS: 400, node: 'blog', escalatedFrom: 'siren' },
-      { name: 'tickets', delayS: 0 },
-    ],
-    isExact: true,
-    endS: 4_000,
-    ...steps,
-  };
-  const play = new LongPlay(history);
-  const observed = await play.run();
-  expect([...play.violations.list, ...judge(history, observed)]).toEqual([]);
+  const observed = await judged(steps);
   const kindsOf = (receiver: string) => {
     const own = observed.told.filter((each) => each.receiver === receiver && each.name === blog.name);
     return own.flatMap(({ destination, kind }) => (destination === own.at(-1)!.destination ? kind : []));
   };
   const kinds = Object.keys(expected).map((receiver) => [receiver, kindsOf(receiver).join(' ')]);
   expect(Object.fromEntries(kinds)).toEqual(expected);
+});
+
+test('a new destination reads which outage waits for a broken chat, and hears its end', async () => {
+  const { told } = await judged({
+    actions: [moves('ops', 1_500)],
+    teams: { ofShop: [blog], refusals: [{ receiver: 'shop', fromS: 990, toS: 3_000 }] },
+    programs: [{ name: 'subscriber', delayS: 0 }],
+  });
+  const there = told.filter(({ receiver, destination }) => receiver === 'ops' && destination === 1);
+  expect(there[0]!.text).toContain('Waiting: blog');
+  expect(there.filter(({ name }) => name === 'blog').map(({ kind }) => kind)).toEqual(['resolved']);
 });

@@ -5,11 +5,10 @@
 
 import type { Severity } from '../../../../proto/schema/notify/config.ts';
 import type { Problem } from '../../../../proto/schema/rpc/problems.ts';
-import type { ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import { isOnlyNamed, type ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 import type { PendingRecord } from '../../../state/fsm/notify/problem-records.ts';
 import { deliveryOf, type ReceiverRecord } from '../../../state/fsm/notify/receipts.ts';
 import { never } from '../../now.ts';
-import { isOnlyNamed } from '../incidents/named.ts';
 import { isBeforeLoss } from '../lost-history.ts';
 import { longestWait } from '../reasons/list.ts';
 import type { IndexedAlert, IndexedIncident } from '../reconcile/incident-index.ts';

@@ -1,5 +1,11 @@
 import { joinNames } from '../../../../proto/wording/join-names.ts';
-import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import {
+  type Incident,
+  type IncidentHead,
+  isOnlyNamed,
+  type ToldAlert,
+} from '../../../state/fsm/notify/incidents.ts';
+import { deliveryOf } from '../../../state/fsm/notify/receipts.ts';
 import { rowsOf } from '../../../state/fsm/problems/state.ts';
 import { endedChecksText } from '../../../state/fsm/sites/texts.ts';
 import { shortOutput, withResult } from '../../alert-list.ts';
@@ -25,7 +31,6 @@ import {
 } from './content.ts';
 import { correctionMs, endWaitMs, isRemoteReturn } from './follow-up-times.ts';
 import { recentMs } from './mass-failure.ts';
-import { isOnlyNamed } from './named.ts';
 
 /**
  * Limits how long the `partly_resolved` notification is postponed while more nodes or checks of an incident
@@ -210,6 +215,11 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
   if (!pass.hasReached(incident.notifiedClusterMs + summary.repeatMs)) return null;
   // The correction that is about to follow takes the place of this reminder.
   if (incident.alerts.some((told) => stateOf(told) === 'improved')) return null;
+  // A new destination first gets `firing`, which may still wait for its delay.
+  const knownOf = (each: Incident) =>
+    each.alerts.filter((told) => deliveryOf(each, told, receiver.record) !== 'elsewhere');
+  if (!knownOf(incident).some((told) => isOpen(told) && needsAttention(pass, receiver.name, told)))
+    return null;
   const massFailureOf = massFailuresOf(pass, receiver);
   const main = massFailureOf(indexed);
   if (main !== undefined && main !== indexed) return { ...incident, notifiedClusterMs: pass.now.clusterMs };
@@ -217,7 +227,7 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
     ? [...pass.before.incidents.values()].filter((each) => each !== main && massFailureOf(each) === main)
     : [];
   const alerts = incident.alerts.map((told) => nextAlert(pass, incident.receiver, told, { kind: 'listed' }));
-  const open = [...others.flatMap((each) => each.incident.alerts), ...alerts].filter(
+  const open = [...others.flatMap((each) => knownOf(each.incident)), ...alerts].filter(
     (told) => told.current === told.severity,
   );
   // People are not reminded of what is acknowledged or in maintenance. A program may need the complete list.

@@ -3,7 +3,7 @@
  * receiver hear the end, and replaces no notification that its own routes send.
  */
 import { hash } from 'node:crypto';
-import type { Incident, IncidentHead, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import type { Incident, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
 
 export function namedIncident(logId: string, receiver: string, told: ToldAlert): Incident {
   const { key, alert, notifiedClusterMs } = told;
@@ -12,8 +12,4 @@ export function namedIncident(logId: string, receiver: string, told: ToldAlert):
     id: `${logId.slice(0, 8)}-${alert.offset}-${hash('sha256', key).slice(0, 8)}`,
     alerts: [{ ...told, number: 0, notifiesEnd: true }],
   };
-}
-
-export function isOnlyNamed({ number }: IncidentHead): boolean {
-  return number === 0;
 }

@@ -7,10 +7,10 @@
  */
 
 import { joinNames } from '../../../../proto/wording/join-names.ts';
+import { isOnlyNamed } from '../../../state/fsm/notify/incidents.ts';
 import { earliest, never } from '../../now.ts';
 import { stops } from '../alerts/acknowledgement.ts';
 import { furtherFindingClusterMs } from '../alerts/warnings.ts';
-import { isOnlyNamed } from '../incidents/named.ts';
 import type { Pass } from '../reconcile/pass.ts';
 import { forRoutes } from '../routing/named-receivers.ts';
 import { defaultDelayMs, routesToNobody } from '../routing/routing.ts';

@@ -110,6 +110,11 @@ export const writtenIncident = incident.extend({
 });
 export type WrittenIncident = Readonly<z.infer<typeof writtenIncident>>;
 
+/** Whether the receiver has read of the incident's problem only in a warning about the servers. */
+export function isOnlyNamed({ number }: IncidentHead): boolean {
+  return number === 0;
+}
+
 /** Returns `RECEIVER/ID`, the key of an incident. */
 export function nameOf({ receiver, id }: Pick<Incident, 'receiver' | 'id'>): string {
   return `${receiver}/${id}`;
