@@ -61,6 +61,20 @@ test.each<[string, Partial<History>]>([
     },
   ],
   [
+    'a broken chat gets another destination long after a website has flapped and then stayed down',
+    {
+      failures: [1_000, 1_100, 1_200, 1_350, 1_500, 1_650].map((fromS) => ({
+        thing: wiki,
+        how: 'fails',
+        fromS,
+        toS: fromS < 1_650 ? fromS + 20 : 7_000,
+      })),
+      teams: { ...teams, refusals: [{ receiver: 'ops', fromS: 990, toS: 6_000 }] },
+      endS: 9_000,
+      actions: [1_400, 6_000].map((atS) => ({ atS, what: 'gets another destination', receiver: 'ops' })),
+    },
+  ],
+  [
     'a silenced website is replaced, and the new one fails',
     {
       failures: fails(wiki),

@@ -383,6 +383,12 @@ class Judge {
     return failures.length >= 3;
   }
 
+  /** A late message describes the time in which it has waited. */
+  #hasFailedOftenIn(name: string, refusal: Refusal): boolean {
+    const own = this.#history.failures.filter(({ thing }) => thing === thingOf(this.#things, name));
+    return own.filter(({ fromS, toS }) => refusal.fromS - 15 * 60 <= toS && fromS <= refusal.toS).length >= 3;
+  }
+
   #receive(told: Told): void {
     const { receiver, name, kind, title } = told;
     // A server that is killed may really be down for a moment.
@@ -420,19 +426,16 @@ class Judge {
     // A line in a warning is no message of a route.
     const isNews =
       saysDown(told) && (before === undefined || !saysDown(before) || before.title.startsWith('Waiting: '));
-    // A reminder that the former destination has refused goes to the new one, just before the problem itself.
-    const wasRefusedThere = this.#refusalOf(receiver, retryS) !== undefined && this.#hasJustChanged(receiver);
-    if (kind === 'repeat' && isNews && !wasRefusedThere)
-      check(rules.isTrue, `but was never told that ${name} is critical`);
-    if (kind === 'flapping' && before === undefined && !this.#hasFailedOften(name))
+    if (kind === 'repeat' && isNews) check(rules.isTrue, `but was never told that ${name} is critical`);
+    const refusal = this.#refusalOf(receiver, retryS + toldWithinS);
+    const isLate = refusal !== undefined && /\blate\b/.test(told.text);
+    const hasFailedOften = () =>
+      this.#hasFailedOften(name) || (isLate && this.#hasFailedOftenIn(name, refusal));
+    if (kind === 'flapping' && before === undefined && !hasFailedOften())
       check(rules.told, 'as the first message, without three failures');
     if (kind === 'flapping' && this.#programOf(receiver)?.hearsEveryChange)
       check(rules.told, 'instead of each change');
-    const refusal = this.#refusalOf(receiver, retryS + toldWithinS);
-    check(
-      rules.isTrue,
-      refusal && /\blate\b/.test(told.text) ? this.#wrongDelay(told, refusal) : this.#untruth(told),
-    );
+    check(rules.isTrue, isLate ? this.#wrongDelay(told, refusal) : this.#untruth(told));
     const thing = thingOf(this.#things, name);
     if (thing === undefined || !saysDown(told)) return;
     if (isNews) check(rules.quiet, this.#whyNeedless(told, thing, refusal !== undefined));
@@ -592,6 +595,10 @@ class Judge {
       this.#observed.recorded.findLast(({ name, fromS }) => name === website.name && fromS <= nowS) ?? {};
     // Many short periods are stored as one.
     if (status === 'flapping') return;
+    // Nobody records anything while the only server is down. That gap begins with its last write.
+    const isGap = ({ what, atS }: Action) =>
+      (what === 'the leader is killed' || what === 'the leader restarts') && Math.abs(nowS - atS) <= 10;
+    if (status === '' && this.#history.fleet.servers === 1 && this.#history.actions.some(isGap)) return;
     if (
       own
         ? status !== (isBehindRouter ? '' : 'critical')

@@ -30,7 +30,8 @@ function outagesOf(told: readonly Told[]): Outage[] {
     const open = outages.find(
       (each) => each.receiver === receiver && each.name === name && each.toS === null,
     );
-    const isUp = ['passing', 'warning', 'alive'].includes(status);
+    // A check that was removed has no status, such as the warning that agents disagree.
+    const isUp = ['passing', 'warning', 'alive', ''].includes(status);
     if (kind !== 'flapping' && isUp) {
       if (open) open.toS = atS;
     } else if (open) open.kinds.push(kind);
