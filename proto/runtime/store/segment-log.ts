@@ -133,13 +133,11 @@ export class SegmentLog {
   }
 
   get closedSegments(): ClosedSegment[] {
-    return this.#segments
-      .slice(1)
-      .map((next, at) => ({
-        first: this.#segments[at]!.first,
-        last: next.first - 1,
-        checksum: next.previousChecksum,
-      }));
+    return this.#segments.slice(1).map((next, at) => ({
+      first: this.#segments[at]!.first,
+      last: next.first - 1,
+      checksum: next.previousChecksum,
+    }));
   }
 
   get damage(): LogCorruption | null {
