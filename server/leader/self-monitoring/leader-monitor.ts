@@ -4,12 +4,14 @@
  * otherwise because the heartbeat stops.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { ReceiverStatus } from '../../../proto/rpc/rpc.ts';
 import { runSliced } from '../../../proto/runtime/slices/scheduler.ts';
 import { every } from '../../../proto/runtime/tasks/tasks.ts';
 import { destinationName } from '../../../proto/schema/notify/applied.ts';
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import { notifyConfigOf } from '../../../proto/schema/notify/config-of.ts';
+import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { Delivery } from '../../notify/deliver/delivery.ts';
 import type { NotifyTask } from '../../notify/leader-task.ts';
 import {
@@ -44,9 +46,11 @@ export interface LeaderMonitor {
   heartbeatError(): string;
   /**
    * Adds the failures that the queue of a receiver does not see: no server can use the applied receiver, or it
-   * has not accepted a warning about the servers.
+   * has not accepted a test or a warning about the servers.
    */
   withFailures(status: ReceiverStatus): ReceiverStatus;
+  /** `error` is '' if the test was delivered. A failure is shown until the next attempt, or until the receiver changes. */
+  noteTest(config: ReceiverConfig, error: string): void;
 }
 
 /**
@@ -101,12 +105,25 @@ export function startLeaderMonitor(
     const updates = warningUpdates(leader.state(), leader.notify.config(), leader.clock.wallMs());
     if (updates.length > 0) await leader.propose({ kind: 'notify.store', rows: [], receipts: [], updates });
   });
+  const tests = new Map<string, { config: ReceiverConfig; error: string; atMs: number }>();
+  const noteTest = (config: ReceiverConfig, error: string) => {
+    tests.set(config.name, { config, error, atMs: leader.clock.nowMs() });
+  };
+  const testErrorOf = (name: string) => {
+    const test = tests.get(name);
+    if (test === undefined || test.atMs < (delivery.health.get(name)?.lastMs ?? 0)) return '';
+    const isSame = leader.notify.config()?.receivers.some((each) => isDeepStrictEqual(each, test.config));
+    return isSame ? test.error : '';
+  };
   const withFailures = (status: ReceiverStatus) => {
     const { name, waiting } = status;
     const [reason = '', ...others] = [...probes.results.values()]
       .flatMap(({ appliedNotify }) => appliedNotify ?? [])
       .map(({ refused }) => new Map(refused).get(destinationName({ name })) ?? '');
     if (reason !== '' && !others.includes('')) return { ...status, reachable: false, lastError: reason };
+    const testError = testErrorOf(name);
+    if (testError !== '')
+      return { ...status, reachable: false, lastError: `the test has failed: ${testError}` };
     const failure = delivery.health.get(name)?.lastFailure;
     if (!failure) return status;
     // A receiver that rejects a message, or asks for a short pause, has answered.
@@ -115,7 +132,7 @@ export function startLeaderMonitor(
     const lastError = (waiting > 0 && status.lastError) || failure.reason;
     return { ...status, reachable: status.reachable && hasAnswered, lastError };
   };
-  return { delivery, heartbeatError: () => heartbeatError, withFailures };
+  return { delivery, heartbeatError: () => heartbeatError, withFailures, noteTest };
 }
 
 /** A warning would otherwise wait for a removed receiver for ever, and skip a later receiver of that name. */

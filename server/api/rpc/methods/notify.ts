@@ -68,7 +68,11 @@ export const notifyMethods = defineMethods(notifyRpc, {
           'NOT_FOUND',
           `the servers have no receiver "${name}": ${receiverHint(name, receivers)}`,
         );
-      return testReceiver(await context.notify.makeReceiver(config), config.type, options, context);
+      const receiver = await context.notify.makeReceiver(config);
+      const answer = await testReceiver(receiver, config.type, options, context);
+      const error = answer.results.find(({ Delivered }) => !Delivered)?.Answer ?? '';
+      context.leaderTasks()?.monitor?.noteTest(config, error);
+      return answer;
     },
   },
   'GET /v1/notify/status': {

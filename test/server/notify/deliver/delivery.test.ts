@@ -240,6 +240,28 @@ test.each([
   },
 );
 
+test.each(['a test', 'a notification'])('a failed test shows until %s is delivered', async (next) => {
+  const { cluster, leader, receivers } = await startServers(1, (made) =>
+    made.configure({ receivers: [webhook('ops')] }),
+  );
+  const sample = { receiver: 'ops', severity: 'info', resolve: false, by: '' } as const;
+  const status = async () =>
+    (await until(cluster, leader.rpc.call('GET /v1/notify/status', forwarded()))).Receivers[0];
+  const { answer } = receivers;
+  receivers.answer = () => ({ kind: 'retry', reason: 'no answer within 10s' });
+  await until(cluster, leader.rpc.call('notify.test', sample));
+  expect(await status()).toMatchObject({
+    Reachable: false,
+    LastError: 'the test has failed: no answer within 10s',
+  });
+  receivers.answer = answer;
+  const write = { body: setCheck('web', 'critical'), idempotencyKey: null };
+  if (next === 'a test') await until(cluster, leader.rpc.call('notify.test', sample));
+  else await until(cluster, leader.rpc.call('catalog.write', write));
+  await cluster.settle(10_000);
+  expect(await status()).toMatchObject({ Reachable: true, LastError: '' });
+});
+
 test.each([
   ['is unreachable', { reason: 'connection refused' }],
   ['has a revoked token', { reason: 'HTTP 401', unauthorized: true }],
