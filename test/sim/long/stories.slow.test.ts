@@ -61,7 +61,7 @@ test.each<[string, Partial<History>]>([
     },
   ],
   [
-    'a broken chat gets another destination long after a website has flapped and then stayed down',
+    'a broken chat takes over the duty while a website flaps, and works again after more than an hour',
     {
       failures: [1_000, 1_100, 1_200, 1_350, 1_500, 1_650].map((fromS) => ({
         thing: wiki,
@@ -71,7 +71,10 @@ test.each<[string, Partial<History>]>([
       })),
       teams: { ...teams, refusals: [{ receiver: 'ops', fromS: 990, toS: 6_000 }] },
       endS: 9_000,
-      actions: [1_400, 6_000].map((atS) => ({ atS, what: 'gets another destination', receiver: 'ops' })),
+      actions: [
+        { atS: 100, what: 'the duty is handed over', to: 'relief' },
+        { atS: 1_655, what: 'the duty is handed over', to: 'ops' },
+      ],
     },
   ],
   [
