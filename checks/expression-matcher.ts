@@ -49,6 +49,17 @@ export async function matchesExpression(
   return programs.test(expression, text);
 }
 
+/**
+ * Like `matchesExpression`, but `^` and `$` match at each line. `$` matches only before LF, and `.` would match a CR,
+ * so CR LF counts as LF. An expression that names CR also gets the text as it is.
+ */
+export async function matchesLines(expression: string, text: string, timeoutMs: number): Promise<boolean> {
+  const matches = (each: string) => matchesExpression(`(?m)${expression}`, each, timeoutMs);
+  const lines = text.replaceAll('\r\n', '\n');
+  const namesCr = /\r|\\(?:r|015|x0[dD]|x\{0*[dD]\})/.test(expression);
+  return (await matches(lines)) || (namesCr && lines !== text && matches(text));
+}
+
 async function matchInThread(expression: string, text: string, timeoutMs: number): Promise<boolean> {
   clearTimeout(idleTimer);
   const { promise, resolve, reject } = Promise.withResolvers<boolean>();

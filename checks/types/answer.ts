@@ -4,7 +4,7 @@ import { escapedBytes } from '../../proto/parse/byte-escapes.ts';
 import { redactor } from '../../proto/secrets/redact.ts';
 import { replaceControlChars } from '../../proto/text/control-chars.ts';
 import { beginningOf } from '../../proto/text/shorten.ts';
-import { matchesExpression } from '../expression-matcher.ts';
+import { matchesExpression, matchesLines } from '../expression-matcher.ts';
 import { type CheckResult, critical, passing, type RunContext } from './check-type.ts';
 
 const answerBytesMax = 65_536;
@@ -73,11 +73,15 @@ export class Answer {
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     // In the second text each byte is one character, so that `\xff` matches that byte.
     const texts = [buffer.toString(), buffer.toString('latin1')];
-    // A binary answer has the byte of a line break only by chance, so `.` matches that too.
-    const expression = `${isBinary(buffer) ? '(?ms)' : '(?m)'}${this.#dialogue.expect}`;
-    // Most protocols end a line with CR LF, but `$` matches only before LF.
-    for (const text of new Set(texts.flatMap((each) => [each, each.replaceAll('\r\n', '\n')])))
-      if (await matchesExpression(expression, text, this.#context.timeoutMs)) return true;
+    const { timeoutMs } = this.#context;
+    // A binary answer has the bytes of a line break only by chance, so `.` matches each of them too.
+    const isBytes = isBinary(buffer);
+    const expression = `${isBytes ? '(?s)' : ''}${this.#dialogue.expect}`;
+    for (const text of new Set(texts)) {
+      if (await matchesLines(expression, text, timeoutMs)) return true;
+      const mayDiffer = isBytes && text.includes('\r\n');
+      if (mayDiffer && (await matchesExpression(`(?m)${expression}`, text, timeoutMs))) return true;
+    }
     return false;
   }
 

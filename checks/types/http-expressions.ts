@@ -2,7 +2,7 @@
 import { matchesStars } from '../../proto/parse/glob.ts';
 import type { HttpResponse } from '../../proto/runtime/check-host.ts';
 import type { HttpAssertion } from '../../proto/schema/definitions.ts';
-import { matchesExpression } from '../expression-matcher.ts';
+import { matchesExpression, matchesLines } from '../expression-matcher.ts';
 import { bodyAssertedBytesMax, type Failure, tooLong, uncheckedRest } from './http-assertion.ts';
 import { bodyText } from './http-text.ts';
 
@@ -27,10 +27,10 @@ export async function expressionFailures(
   const body = bodyText(response);
   const isTooLong = response.body.length > bodyAssertedBytesMax;
   for (const expression of bodyExpressions.wanted)
-    if (!(await matchesExpression(expression, body, timeoutMs)))
+    if (!(await matchesLines(expression, body, timeoutMs)))
       fail(`body does not match "${expression}"${isTooLong ? `; ${tooLong}` : ''}`);
   for (const expression of bodyExpressions.unwanted)
-    if (await matchesExpression(expression, body, timeoutMs)) fail(`body matches "${expression}"`);
+    if (await matchesLines(expression, body, timeoutMs)) fail(`body matches "${expression}"`);
   if (isTooLong && bodyExpressions.unwanted.length > 0 && bodyLacks.length === 0)
     failures.push(uncheckedRest);
   return failures;
