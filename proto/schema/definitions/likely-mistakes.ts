@@ -3,6 +3,7 @@ import { hasUnencodedPassword } from '../../secrets/unencoded-password.ts';
 import type { CheckSpec, SpecOf } from './check-types.ts';
 import { commandMistake, hasUnreadPipe, type Mistake } from './command-mistakes.ts';
 import { looksLikeExpression } from './expressions.ts';
+import type { HttpAssertion } from './http-assertion.ts';
 
 const unencodedPassword =
   'has an @ after the host. In a password, write @ as %40, / as %2F, ? as %3F and # as %23. In a path, write @ as %40';
@@ -11,6 +12,8 @@ const unencodedPassword =
  * A threshold up to this percentage was probably meant as free space, as with `check_disk -c 10%` of Nagios.
  */
 const freePercentMax = 30;
+/** How JavaScript and Perl write a regular expression, as in `/ok/i`. */
+const betweenSlashes = /^\/(?:[^/\\]|\\.)+\/[gims]{0,4}$/;
 const shellOperator = /^(\||\|\||&&|2?>>?|2>&1)$/;
 
 /** The keys of a definition that its spec does not show. */
@@ -29,10 +32,7 @@ export function likelyMistake(spec: CheckSpec, written: Written): Mistake | null
   }
   if (spec.type === 'http' && hasUnencodedPassword(spec.url))
     return { key: 'http', message: unencodedPassword };
-  if (spec.type === 'http' && spec.assertion?.bodyLacks.some(looksLikeExpression)) {
-    const message = 'looks like a regular expression, but is searched for as plain text: use body_not_regex';
-    return { key: ['assert', 'body_not'], message };
-  }
+  if (spec.type === 'http' && spec.assertion) return assertionMistake(spec.assertion, spec.method);
   if (spec.type === 'disk' || spec.type === 'memory') {
     const key = spec.criticalPercent <= freePercentMax ? 'critical' : 'warning';
     const percent = spec[`${key}Percent`];
@@ -54,6 +54,28 @@ export function likelyMistake(spec: CheckSpec, written: Written): Mistake | null
   const relative = /^[^/$]+\//.test(program) ? program : /^\.\.?\//.test(script) ? script : undefined;
   if (spec.type !== 'script' || spec.cwd !== '/' || relative === undefined) return null;
   return { key: 'args', message: `${relative} is relative to /: use the absolute path, or set cwd` };
+}
+
+function assertionMistake(assertion: HttpAssertion, method: string): Mistake | null {
+  const { bodyContains, bodyLacks, bodyIsOneOf, bodyIsNoneOf, bodyPatterns, json } = assertion;
+  const { wanted = [], unwanted = [] } = assertion.bodyExpressions ?? {};
+  const ofBody = [bodyContains, bodyLacks, bodyIsOneOf, bodyIsNoneOf, bodyPatterns, json, wanted, unwanted];
+  if (method.toUpperCase() === 'HEAD' && ofBody.some((list) => list.length > 0)) {
+    const message = 'is HEAD, which gets no body for assert to look at: use GET';
+    return { key: 'method', message, isRefused: true };
+  }
+  if (bodyLacks.some(looksLikeExpression)) {
+    const message = 'looks like a regular expression, but is searched for as plain text: use body_not_regex';
+    return { key: ['assert', 'body_not'], message };
+  }
+  const message =
+    'has slashes around it, which are searched for too: write (?i)ok instead of /ok/i. If you mean the slashes, write \\/';
+  if (unwanted.some((each) => betweenSlashes.test(each)))
+    return { key: ['assert', 'body_not_regex'], message };
+  // `/cart/` may well be a path. If it is not, this check fails and shows the mistake.
+  if (wanted.some((each) => betweenSlashes.test(each) && !each.endsWith('/')))
+    return { key: ['assert', 'body_regex'], message };
+  return null;
 }
 
 function dialogueMistake(
