@@ -139,9 +139,10 @@ export function* requireNamedReceivers(
 
 /** Returns the error for the removal of a receiver that `place` names. */
 export function stillNamed(place: string, name: string, isFromPage = false): ExpectedError {
+  // Without --prune, `apply` refuses to take the last use from a receiver.
   const advice = isFromPage
     ? `first change that on the page, or run \`rollcall remove receiver ${name}\``
-    : 'first remove the name there, and apply that file. `rollcall export --only-files` prints such a file';
+    : 'first remove the name there, and apply all your files with --prune. `rollcall export --only-files` prints them as one file';
   return new ExpectedError('BAD_REQUEST', `${place} names the receiver "${name}": ${advice}`);
 }
 

@@ -5,6 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { parse } from 'yaml';
 import { resolveOnThisHost } from '../../../../agent/local/applied/resolve-check.ts';
 import { serveForFile } from '../../../http/serve.ts';
 import { AgentHarness } from '../../agent-harness.ts';
@@ -164,6 +165,17 @@ test('a change that takes everything from a receiver or a cron job needs --prune
   expect(await apply(job('[]'), '--prune')).toMatch(/Applied.*job reaches nobody/s);
   expect(await run('doctor')).not.toContain('if a host fails');
   await apply('notify: {routes: [{receiver: [ops, more]}]}');
+});
+
+test('the advice for a receiver that a file names leads to its removal', async () => {
+  const chat = `{name: chat, type: webhook, url: "${siteUrl}/chat", default: false}`;
+  await apply(`notify: {receivers: [${chat}]}\ncron_jobs: [{name: job, every: 1h, receivers: [chat]}]`);
+  expect(await run('remove', 'receiver', 'chat')).toMatch(/remove the name there, .* --prune.*--only-files/);
+  const { out } = await rollcall(['export', '--only-files', '--http-addr', harness.url]);
+  const files = parse(out);
+  delete files.cron_jobs[0].receivers;
+  expect(await apply(JSON.stringify(files), '--prune')).toContain('Applied');
+  expect(await run('remove', 'receiver', 'chat')).toContain('Removed receiver chat.');
 });
 
 test('`notify: files` goes back to the files', async () => {
