@@ -66,8 +66,8 @@ interface Watched {
   startedMs: number;
   /** False if the check was added since the start of the agent, and has only failed. */
   hasWorked: boolean;
-  /** When a parent was last seen down during this failure. */
-  parentDownMs: number;
+  /** When the parents were first seen to be back during this failure. Infinity while one is down. */
+  parentBackMs: number;
   /** When a command was killed during this failure. */
   killedMs: number;
   readonly starts: StartPeriods;
@@ -122,11 +122,11 @@ export class Repairs {
     state.subscribeToChecks((id, row) => {
       if (row === undefined) this.#watched.delete(id);
       else if (!this.#watched.has(id)) {
-        const [parentDownMs, killedMs] = [-Infinity, -Infinity];
+        const [parentBackMs, killedMs] = [-Infinity, -Infinity];
         this.#watched.set(id, {
           startedMs: clock.nowMs(),
           hasWorked: services.runner.view(id)?.restored === true,
-          parentDownMs,
+          parentBackMs,
           killedMs,
           starts: new StartPeriods(),
         });
@@ -324,7 +324,7 @@ export class Repairs {
     const nowMs = this.#ports.clock.nowMs();
     if (result.status === 'critical') watched.starts.noteFailure(nowMs);
     if (!works(result)) return;
-    watched.startedMs = watched.parentDownMs = watched.killedMs = -Infinity;
+    watched.startedMs = watched.parentBackMs = watched.killedMs = -Infinity;
     watched.hasWorked = true;
     watched.starts.noteWorking(nowMs);
     const repair = this.#all.get(id);
@@ -357,11 +357,13 @@ export class Repairs {
     if (isRunning) return 'waiting for the previous attempt';
     const parent = this.#parents.failedParentOf(question, verdict);
     if (parent !== '') {
-      watched.parentDownMs = nowMs;
+      watched.parentBackMs = Infinity;
       for (const each of this.#parents.outdatedFailures(id)) void services.running.runCheck(each);
       return `waiting while ${parent} is down, because a restart cannot help`;
     }
-    if (nowMs - watched.parentDownMs < afterParentMs)
+    // The parent may have come back at any time since the last look, so the wait begins now.
+    watched.parentBackMs = Math.min(watched.parentBackMs, nowMs);
+    if (nowMs - watched.parentBackMs < afterParentMs)
       return 'waiting for the service to recover after its parent';
     const periodMs = startPeriodOf(row);
     if (nowMs - watched.startedMs < periodMs || nowMs - watched.killedMs < Math.max(settleMsMin, periodMs))

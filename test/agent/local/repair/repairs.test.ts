@@ -208,6 +208,15 @@ describe('parents', () => {
     expect([await repairFor(host, 0.4), await repairFor(host, 5)]).toEqual([0, 3]);
   });
 
+  test('the 30 seconds count from the return of a parent on another host, not from the last question', async () => {
+    const host = await working(onDb);
+    host.verdict = { ...upElsewhere, down: 'service db' };
+    await fail(host, 'door');
+    expect(await repairFor(host, 5.15)).toBe(0);
+    host.verdict = upElsewhere;
+    expect([await repairFor(host, 0.49), await repairFor(host, 5)]).toEqual([0, 3]);
+  });
+
   test.for([
     [14, 0],
     [16, 3],
