@@ -164,6 +164,10 @@ export async function authorName(api: Api, io: Io): Promise<string> {
   return token?.Description.trim().slice(0, 100) || name;
 }
 
+/** The help of `--by`. */
+export const byHelp =
+  'your name (default: that of your personal token, or your user name). A personal token without operator:write always uses its own name';
+
 export function printJson(io: Io, value: unknown): Promise<void> {
   return io.print(`${JSON.stringify(value, null, 2)}\n`);
 }

@@ -5,7 +5,7 @@ import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { acknowledgementText } from '../../../proto/wording/acknowledgements.ts';
 import { ownersOfItem } from '../../../proto/wording/plain-words.ts';
 import type { Release } from '../../api/http/notify/acknowledge-schemas.ts';
-import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { apiOf, authorName, byHelp, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { type Api, parseJson } from '../http-api.ts';
 import { type CheckNames, findTargets, unlessFailed } from '../names.ts';
 import { type Io, stripControlChars } from '../terminal.ts';
@@ -26,7 +26,7 @@ const incidentForm = /^[0-9a-f]{8}-\d+(-|$)/;
 export function command(io: Io): Command {
   return withAgent(new Command())
     .argument('<problem>', 'SERVICE, NODE, NODE/CHECK, NODE/SERVICE, or the id of a problem')
-    .option('--by <name>', 'your name (default: that of your personal token, or your user name)')
+    .option('--by <name>', byHelp)
     .addOption(
       new Option('--comment <text>', 'tell your colleagues what you know or do').conflicts('release'),
     )
@@ -58,6 +58,11 @@ async function acknowledge(name: string, options: Options, io: Io): Promise<void
       return `Ended the acknowledgement of ${problem} by ${acknowledgementText(each)}`;
     });
   await io.print([`${name} ${outcome}.`, ...ended].map((line) => `${stripControlChars(line)}\n`).join(''));
+  const used = answers[0]?.By;
+  if (options.by && used && used !== options.by.trim())
+    await io.printError(
+      `note: --by was not used, because your token always acts as ${stripControlChars(used)}\n`,
+    );
 }
 
 async function targetsOf(api: Api, name: string): Promise<Array<Record<string, string>>> {

@@ -9,7 +9,7 @@ import { definitionKindNames } from '../../../proto/schema/constants.ts';
 import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
 import { readAppliedFiles } from '../../config/definitions/applied-files.ts';
 import { formatProblem } from '../../config/problems.ts';
-import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { apiOf, authorName, byHelp, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { parseJson } from '../http-api.ts';
 import { differences } from '../output/differences.ts';
 import { prunedLines } from '../output/pruned.ts';
@@ -42,10 +42,7 @@ export function command(io: Io): Command {
       'remove what these files do not have, unless the web page owns it; can be undone for seven days',
     )
     .option('--for-page', 'give targets, cron jobs, receivers and the status page to the web page')
-    .option(
-      '--by <name>',
-      'the author, for the event (default: the name of your personal token, or your user name)',
-    )
+    .option('--by <name>', byHelp)
     .action(async (paths: string[], options: Options) => {
       if (paths.indexOf('-') !== paths.lastIndexOf('-'))
         throw new Exit(exitUsage, '- can be given only once');

@@ -1,6 +1,6 @@
 /** `rollcall note TEXT`: writes the event `note.added`. */
 import { Command } from 'commander';
-import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { apiOf, authorName, byHelp, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { parseJson } from '../http-api.ts';
 import { similarNames, unknownName } from '../names.ts';
 import type { Io } from '../terminal.ts';
@@ -16,7 +16,7 @@ export function command(io: Io): Command {
     .argument('<text>', 'what has happened, such as "Deployed shop 2.4"')
     .option('--node <name>', 'the node that the note is about')
     .option('--service <name>', 'the service that the note is about')
-    .option('--by <name>', 'your name (default: that of your personal token, or your user name)')
+    .option('--by <name>', byHelp)
     .action((text: string, options: Options) => addNote(text, options, io));
 }
 

@@ -3,7 +3,7 @@
 import { Argument, Command } from 'commander';
 import { definitionKindNames } from '../../../proto/schema/constants.ts';
 import type { ApiApplyResult } from '../../api/http/applied/apply-schemas.ts';
-import { apiOf, authorName, printJson, type SharedOptions, withAgent } from '../common-options.ts';
+import { apiOf, authorName, byHelp, printJson, type SharedOptions, withAgent } from '../common-options.ts';
 import { parseJson } from '../http-api.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 
@@ -26,10 +26,7 @@ export function command(io: Io): Command {
     .addArgument(new Argument('<kind>', 'what to remove').choices(Object.keys(kinds)))
     .argument('<name...>', 'names of websites, devices, cron jobs or receivers, or ids of fleet checks')
     .option('--dry-run', 'only show what would be removed')
-    .option(
-      '--by <name>',
-      'the author, for the event (default: the name of your personal token, or your user name)',
-    )
+    .option('--by <name>', byHelp)
     .addHelpText(
       'after',
       '\nThis cannot be undone: a cron job that is applied again gets a new URL. It also erases what `rollcall apply --prune` has removed.\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.\nTo remove a route, delete it from your files and run `rollcall apply --prune`.',

@@ -10,6 +10,7 @@ import { countText } from '../../api/text/problems.ts';
 import {
   apiOf,
   authorName,
+  byHelp,
   collect,
   durationMs,
   printJson,
@@ -52,7 +53,7 @@ export function command(io: Io): Command {
     .option('--label <name=pattern>', 'checks with this label; repeatable', collectLabel)
     .requiredOption('--for <time>', 'length, such as 2h', checkedDuration)
     .requiredOption('--reason <text>', 'reason, shown to others')
-    .option('--by <name>', 'who wants it (default: the name of your personal token, or your user name)')
+    .option('--by <name>', byHelp)
     .option('--start <time>', 'start, such as 2026-12-24T22:00:00Z (default: now)')
     .option('--cron <expression>', 'start again at these times, such as "0 3 * * 0"')
     .option('--timezone <name>', 'time zone of --cron, such as Europe/Berlin (default: that of the cluster)')

@@ -8,8 +8,10 @@ test.each([
 ])('ack %s names the failure', async (failure, target) => {
   // The name of a personal token replaces the given name.
   const answers = { 'PUT /v1/notify/ack': { body: { By: 'Bob' } } };
-  const { out, requests } = await ask(answers, ['ack', failure, '--by', 'ann']);
+  const { out, error, requests } = await ask(answers, ['ack', failure, '--by', 'ann']);
   expect(out).toBe(`${failure} is acknowledged by Bob.\n`);
+  expect(error).toBe('note: --by was not used, because your token always acts as Bob\n');
+  expect((await ask(answers, ['ack', failure, '--by', 'Bob'])).error).toBe('');
   expect(JSON.parse(requests.at(-1)!.body)).toEqual({ ...target, By: 'ann' });
 });
 
