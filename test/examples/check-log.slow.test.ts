@@ -98,3 +98,13 @@ test.for([
   program('systemctl', 'exit 1');
   expect(check('1h', 'shop.service')).toContain(result);
 });
+
+test.runIf(process.getuid?.() === 0)("root leaves nothing in the agent's data directory", () => {
+  const { shell } = inFolder();
+  shell(`sed "s|/var/lib/|$PWD/|" '${script}' >copy; : >log`);
+  const run = 'CHECK_LOG_DIR= bash copy "$PWD/log" FATAL 0s';
+  shell(`${run}; test ! -e rollcall`);
+  shell(`mkdir rollcall; chown 4711 rollcall; ${run}; test -z "$(ls -A rollcall)"`);
+  // The agent itself runs as root.
+  shell(`chown 0 rollcall; ${run}; test -d rollcall/check-log-0`);
+});
