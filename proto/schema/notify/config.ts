@@ -66,7 +66,8 @@ export interface RouteConfig {
  * What a receiver gets without being named by a route or a definition:
  *
  * - `defaults`: the default routes, and the warnings about the servers.
- * - `serverWarnings`: only these warnings. This is the choice for a receiver that came with a route.
+ * - `serverWarnings`: only these warnings. This is the choice for a receiver that came with routes for all
+ *   critical problems, and for one that got these warnings before its choice was stored.
  * - `nothing`.
  * - `open`: nothing, because nobody has chosen. Only a server that starts with a further receiver accepts that.
  */

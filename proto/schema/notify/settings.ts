@@ -190,7 +190,7 @@ export const notifySchema = z
         'Regular requests from the leader to an outside service, which alerts you when the requests stop. That is how you learn that rollcall itself has failed.',
       ),
     on_quorum_loss: texts.describe(
-      'Receivers that are notified when the servers have lost their quorum, and of warnings about the servers. Default: all except those that have `default: false` or were added only for a definition, or all if none is left.',
+      'Receivers that are notified when the servers have lost their quorum, and of warnings about the servers. Default: all except those that have `default: false` or were added only for a definition or for a route that selects some failures, or all if none is left.',
     ),
   })
   .partial();

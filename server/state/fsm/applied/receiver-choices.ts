@@ -4,6 +4,7 @@
  */
 import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
+import { generalReceivers } from '../../../../proto/schema/notify/audience.ts';
 import { choiceOfKey, impliedChoices, withChoices } from '../../../../proto/schema/notify/choices.ts';
 import type { Choice, Choices, NotifyConfig } from '../../../../proto/schema/notify/config.ts';
 import type { ReceiverConfig } from '../../../../proto/schema/notify/receivers.ts';
@@ -73,8 +74,18 @@ export function storesChoices(): boolean {
 
 /** Returns the choices that hold while these rules are in use. Call it through `ruleOf`. */
 export function choicesInUse(config: NotifyConfig, rows: readonly ChoiceRow[], _state: object): Choices {
+  if (rows.length > 0) return choose(config, rows);
   // A new cluster must run with the files that it was given, because nobody is there to answer a question.
-  return rows.length === 0 ? impliedChoices(config) : choose(config, rows);
+  return new Map(
+    impliedChoices(config)
+      .entries()
+      .map(([name, choice]) => [name, choice === 'serverWarnings' ? choiceOfRouted(config, name) : choice]),
+  );
+}
+
+/** A new receiver whose routes select only some failures may be a customer's, who cannot repair rollcall. */
+function choiceOfRouted(config: NotifyConfig, name: string): Choice {
+  return generalReceivers(config).has(name) ? 'serverWarnings' : 'nothing';
 }
 
 /** Keeps the choices in `rows`, and makes those of new receivers. `named` are the names in the definitions that come with them. */
@@ -105,7 +116,7 @@ export function choose(
         ? 'serverWarnings'
         : impliedChoices(config).get(name)!;
     if (receivers.length === 1) return 'defaults';
-    if (routed.has(name)) return 'serverWarnings';
+    if (routed.has(name)) return choiceOfRouted(config, name);
     if (named.includes(name)) return 'nothing';
     return index === 0 && !receivers.some(rowOf) ? 'defaults' : 'open';
   };

@@ -78,6 +78,16 @@ async function start(inFiles: NotifySettings = {}, commandLevel = commandLevels.
       const about = receivers.received.filter(({ alerts }) => alerts.some((each) => each.node === node));
       return [...new Set(about.map(({ receiver }) => receiver))].sort();
     },
+    /** Returns the receivers that are warned when `broken` cannot be notified of a failure. */
+    async warnedOf(broken: string) {
+      receivers.answer = ({ receiver }) =>
+        receiver === broken ? { kind: 'retry', reason: 'HTTP 500' } : { kind: 'delivered', detail: '' };
+      const body = setCheck('payroll', 'critical');
+      await done(server.rpc.call('catalog.write', { body, idempotencyKey: null }));
+      await cluster.settle(100_000);
+      const about = receivers.received.filter(({ alerts }) => alerts[0]?.check === '_server_delivery');
+      return [...new Set(about.map(({ receiver }) => receiver))].sort();
+    },
   };
 }
 
@@ -177,6 +187,36 @@ test('an export changes nothing, and gives a new cluster the same choices', asyn
   const receivers = exported.receivers.map(({ name }: typeof ops) => chat(name));
   await second.apply({ ...exported, receivers });
   expect(await second.readers()).toEqual(['ops']);
+});
+
+describe('a receiver that came with a route', () => {
+  const files = { receivers: [on(ops), on(team), acme], routes: [toAcme] };
+
+  test.each<[string, NotifySettings, string[]]>([
+    ['is not warned of a broken receiver', files, ['ops']],
+    ['is warned if no other receiver works', { ...files, receivers: [on(team), acme] }, ['acme']],
+    [
+      'is warned if it gets all critical problems',
+      { ...files, routes: [{ receiver: 'acme', match: { severity: 'critical' } }] },
+      ['acme', 'ops'],
+    ],
+  ])('%s', async (_, settings, expected) => {
+    const applied = await start();
+    await applied.apply(settings);
+    expect(await applied.warnedOf('team')).toEqual(expected);
+    expect(await (await start(settings)).warnedOf('team')).toEqual(expected);
+  });
+
+  test('is still warned after an upgrade, and its export has no `default`', async () => {
+    const { server, done, apply, upgrade, finalize, warnedOf } = await start({}, commandLevels.previous);
+    await apply(files);
+    await upgrade();
+    await finalize();
+    const { notify } = await done(server.rpc.call('fleet.list', { withSecrets: false }));
+    expect(notify).not.toContain('"default":false');
+    await apply(JSON.parse(notify!));
+    expect(await warnedOf('team')).toEqual(['acme', 'ops']);
+  });
 });
 
 describe("in a server's files", () => {
