@@ -85,6 +85,21 @@ function withoutNames(warning: ServerWarning): ServerWarning {
   };
 }
 
+/**
+ * Whether another warning about a broken receiver stands for this one. Without names, they all read the same.
+ * So people get one beginning, the reminders of the oldest warning, and the end of the last one.
+ */
+function isCovered(state: Readonly<State>, warning: ServerWarning, name: string, sent: number): boolean {
+  if (warning.kind !== 'delivery') return false;
+  const isEnd = warning.endedWallMs !== null;
+  return state.serverWarnings.values().some((other) => {
+    if (other.kind !== 'delivery' || other.offset === warning.offset) return false;
+    const otherSent = other.receivers.find((each) => each.name === name)?.sent ?? 2;
+    if (isEnd) return otherSent < 2;
+    return otherSent === 1 && (sent === 0 || (other.endedWallMs === null && other.offset < warning.offset));
+  });
+}
+
 /** Sends the warnings about the servers during one term of the leader. */
 export class WarningSender {
   readonly #leader: LeaderContext;
@@ -186,6 +201,11 @@ export class WarningSender {
       }
       // People are not told that something is failing which is over by now.
       const number = isOpen ? 1 : isForPeople(settings) ? 2 : sent + 1;
+      if (!isGeneral && isForPeople(settings) && !hasMoved && isCovered(state(), warning, name, sent)) {
+        if (number > sent)
+          await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });
+        continue;
+      }
       const updates = known.updates + Number(sent === 1 && (hasChanged || (isReminder && isOpen)));
       const shown = isGeneral ? { ...warning, output: `${text}${warning.output}` } : withoutNames(warning);
       const kind = number === 2 ? 'resolved' : isReminder && !hasChanged && !hasMoved ? 'repeat' : 'firing';

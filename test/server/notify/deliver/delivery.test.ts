@@ -5,6 +5,7 @@ import { TestCluster, until } from '../../cluster.ts';
 import { startSystem } from '../../leader/self-monitoring/system.ts';
 import { setCheck } from '../commands.ts';
 import { TestReceivers, webhook } from '../receivers.ts';
+import { chat } from '../teams.ts';
 
 test('the only server that reaches a receiver delivers for the leader, once and in order', async () => {
   const { system, leader, followers, wait, told, setShop } = await startSystem();
@@ -46,6 +47,34 @@ test("a customer's receiver is not told that another receiver is broken", async 
   );
   await cluster.settle(120_000);
   expect([...told]).toEqual(['ops']);
+});
+
+test("a customer's chat gets one warning about several broken receivers, and its end after the last", async () => {
+  const cluster = new TestCluster('delivery');
+  const broken = new Set(['a', 'b', 'c']);
+  const receivers = new TestReceivers({
+    receivers: [...[...broken].map(webhook), chat('customer', { default: false })],
+  });
+  const kinds: string[] = [];
+  receivers.answer = ({ receiver, kind }) => {
+    if (broken.has(receiver)) return { kind: 'retry', reason: 'HTTP 500' };
+    if (receiver === 'customer') kinds.push(kind);
+    return { kind: 'delivered', detail: '' };
+  };
+  cluster.notify = () => receivers;
+  const leader = await cluster.grow(1);
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(120_000);
+  expect(kinds).toEqual(['firing']);
+  broken.delete('a');
+  await cluster.settle(90_000);
+  expect(kinds).toEqual(['firing']);
+  broken.clear();
+  await cluster.settle(90_000);
+  expect(kinds).toEqual(['firing', 'resolved']);
 });
 
 test('the other receivers hear of each outage that waits for a broken receiver, and of its end', async () => {
@@ -292,3 +321,40 @@ test.each([
     expect(await spare()).toMatchObject({ Reachable: true, LastError: '' });
   },
 );
+
+test('a warning names a waiting outage again when its receiver gets another destination', async () => {
+  const cluster = new TestCluster('delivery');
+  const settingsOf = (url: string) => ({
+    receivers: [chat('ops', { url }), { ...webhook('team'), default: false }],
+    routes: [{ receiver: 'team', match: { node: 'wiki' } }],
+  });
+  const receivers = new TestReceivers(settingsOf('https://example.com/old'));
+  receivers.answer = ({ receiver }) =>
+    receiver === 'team' ? { kind: 'rejected', reason: 'HTTP 422' } : { kind: 'delivered', detail: '' };
+  const waiting = () =>
+    receivers.received
+      .splice(0)
+      .flatMap(({ receiver, text }) => (receiver === 'ops' ? [text.match(/^Waiting.*/m)?.[0]] : []));
+  cluster.notify = () => receivers;
+  cluster.appliedNotify = {
+    files: () => [],
+    admit: async (resolved) => ({ resolved, secrets: [] }),
+    makeReceiver: (config) => receivers.makeReceiver(config),
+    ping: async () => {},
+  };
+  const leader = await cluster.grow(1);
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('wiki', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(120_000);
+  const line = 'Waiting: up on wiki is critical: wiki is critical';
+  expect(waiting()).toEqual([line]);
+  const notify = JSON.stringify(settingsOf('https://example.com/new'));
+  await until(
+    cluster,
+    leader.rpc.call('fleet.put', { definitions: [], notify, prune: true, dryRun: false, by: '' }),
+  );
+  await cluster.settle(30_000);
+  expect(waiting()).toEqual([line]);
+});
