@@ -9,7 +9,7 @@ import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/pr
 import { durationText } from '../../../proto/time/duration.ts';
 import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
 import { ruleOf } from '../../state/fsm/former-rules.ts';
-import { deliveryOf } from '../../state/fsm/notify/receipts.ts';
+import { deliveryOf, reachesAny } from '../../state/fsm/notify/receipts.ts';
 import { withReceipts } from '../../state/fsm/notify/table.ts';
 import { rowWithKey } from '../../state/fsm/problems/state.ts';
 import type { State } from '../../state/fsm/state.ts';
@@ -78,6 +78,7 @@ export function* notificationsOf(
       if (receiver === eventLogReceiver || isUntold) continue;
       const delivery = deliveryOf(incident, told, receivers.get(receiver));
       if (delivery !== 'elsewhere') (delivery === 'accepted' ? notified : waiting).add(receiver);
+      else if (reachesAny(incident.receipt!.places, receivers.get(receiver))) notified.add(receiver);
       if (delivery === 'rejected') rejecting.add(receiver);
     }
     const warning = problem.kind === 'server' ? state.serverWarnings.get(problem.offset) : undefined;

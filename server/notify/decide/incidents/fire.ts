@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
-import { deliveryOf } from '../../../state/fsm/notify/receipts.ts';
+import { deliveryOf, reachesAny } from '../../../state/fsm/notify/receipts.ts';
 import { alertBytes, alertBytesMax } from '../../alert-list.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { overText } from '../../word/context-text.ts';
@@ -94,7 +94,7 @@ function informedPlacesOf(pass: Pass, { record }: ReceiverInput, { incident, pen
     known?.incident.id === incident!.id &&
     deliveryOf(known.incident, known.told, record) === 'elsewhere' &&
     knows(pass, problem, severity, known);
-  const hasStayed = places.some((place) => record?.places?.includes(place));
+  const hasStayed = reachesAny(places, record);
   return hasStayed && pending.length > 0 && pending.every(isRepeated) ? { informedPlaces: places } : {};
 }
 

@@ -59,6 +59,11 @@ export function reachesAll(places: readonly string[], receiver: ReceiverRecord |
   return receiver.places?.every((place) => places.includes(place)) ?? true;
 }
 
+/** Whether the receiver still has one of these places, as a mail does of which only one recipient was corrected. */
+export function reachesAny(places: readonly string[], receiver: ReceiverRecord | undefined): boolean {
+  return places.some((place) => receiver?.places?.includes(place));
+}
+
 /** Returns the receipt after a change. The acceptance of an older notification takes nothing back. */
 export function changedReceipt(before: Receipt, change: ReceiptChange): Receipt {
   const { acceptedNumber = 0, places = before.places } = change;

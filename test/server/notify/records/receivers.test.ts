@@ -291,6 +291,19 @@ describe('a receiver with another destination', () => {
     expect(run.listed('disk').notified).toEqual(['ops']);
   });
 
+  test.each([
+    [['ann@b.c', 'bob@b.c'], ['ops']],
+    [['cy@b.c', 'bob@b.c'], []],
+  ])('counts as notified only if a recipient of the mail has stayed: %j', (to, notified) => {
+    const run = started({ receivers: [mail('ann@b.c', 'bob@typo')] });
+    run.disk('critical', 10);
+    run.write({ kind: 'notify.acknowledge', incident: '', node: 'web', check: 'disk', by: 'ann' });
+    run.seconds(10);
+    run.restart({ receivers: [mail(...to)] });
+    run.seconds(10);
+    expect(run.listed('disk').notified).toEqual(notified);
+  });
+
   test('gets a problem that was sent after its file could not be read for a time', () => {
     const run = started(only('a'), { places: ['first'] });
     run.traits = { places: [] };
