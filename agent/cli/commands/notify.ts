@@ -52,7 +52,7 @@ async function status(options: SharedOptions, io: Io): Promise<void> {
     `${each.Waiting}${each.OldestWaiting === '' ? '' : ` (${age(each.OldestWaiting)})`}`,
     String(each.OpenIncidents),
     String(each.Delivered),
-    String(each.Failed),
+    String(each.Undelivered ?? each.Failed),
     firstLine(each.LastError) || '-',
   ]);
   const header = ['Receiver', 'Reachable', 'Waiting', 'Open', 'Delivered', 'Failed', 'Last error'];

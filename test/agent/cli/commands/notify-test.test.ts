@@ -70,3 +70,12 @@ test('an invalid receiver, a missing variable and a misspelled name are named, a
   const misspelled = await notifyTest('osp', { receivers });
   expect(misspelled).toMatchObject({ code: 2, error: expect.stringContaining('did you mean "ops"?') });
 });
+
+test('the status counts as failed only what has not arrived since, as the web page does', async () => {
+  const counts = { Waiting: 0, OpenIncidents: 0, Delivered: 7, Failed: 3, Undelivered: 1 };
+  const Receivers = [{ Name: 'ops', Reachable: true, OldestWaiting: '', LastError: '', ...counts }];
+  const body = JSON.stringify({ Configured: true, Warnings: [], Lag: 0, Recent: [], Receivers });
+  const agent = await fakeAgent(() => ({ body }));
+  const { out } = await rollcall(['notify', 'status', '--http-addr', agent.address]);
+  expect(out).toMatch(/^ops +yes +0 +0 +7 +1 /m);
+});
