@@ -218,8 +218,10 @@ function repeat(pass: Pass, receiver: ReceiverInput, indexed: IndexedIncident): 
   // A new destination first gets `firing`, which may still wait for its delay.
   const knownOf = (each: Incident) =>
     each.alerts.filter((told) => deliveryOf(each, told, receiver.record) !== 'elsewhere');
-  if (!knownOf(incident).some((told) => isOpen(told) && needsAttention(pass, receiver.name, told)))
-    return null;
+  // So does a receiver whose last news was an acknowledgement that has ended since.
+  const needsReminder = (told: ToldAlert) =>
+    isOpen(told) && !told.isAcknowledged && needsAttention(pass, receiver.name, told);
+  if (!knownOf(incident).some(needsReminder)) return null;
   const massFailureOf = massFailuresOf(pass, receiver);
   const main = massFailureOf(indexed);
   if (main !== undefined && main !== indexed) return { ...incident, notifiedClusterMs: pass.now.clusterMs };

@@ -166,3 +166,20 @@ test('a comment reaches only the receiver that gets everything, once, also when 
   harness.pass(hourMs);
   expect(harness.take()).toEqual([]);
 });
+
+test('after a release, a receiver of the escalation is not reminded before it is notified again', () => {
+  const harness = routed({ repeat: '1m', escalate_after: '1m', escalate_to: 'boss' });
+  const toBoss = () =>
+    harness.sent.splice(0).flatMap(({ receiver, kind }) => (receiver === 'boss' ? kind : []));
+  harness.set('web', 'critical');
+  harness.pass(70_000);
+  acknowledge(harness, { node: 'web', check: 'up' });
+  harness.pass(40_000);
+  expect(toBoss()).toEqual(['firing', 'acknowledged']);
+  harness.write({ kind: 'notify.release', keys: ['web/up'], by: 'cy', token: '', ended: [[{ by: 'ann' }]] });
+  harness.settle();
+  harness.pass(59_000);
+  expect(toBoss()).toEqual([]);
+  harness.pass(70_000);
+  expect(toBoss()).toEqual(['firing', 'repeat']);
+});
