@@ -75,3 +75,17 @@ test.each([
   await run(180_000);
   expect(observer.told()).toEqual(['firing lisbon', 'restored lisbon']);
 });
+
+test('a check of the lost server that its parent held back is not notified as over', async () => {
+  const { cluster, system, observer, run } = await started({ servers: 1, hosts: {} });
+  const check = { tcp: 'gone:80', interval: '5s', start_period: '0s' };
+  await apply(system, { targets: [{ name: 'router', checks: [{ id: 'port', ...check }] }] });
+  await run(30_000);
+  await apply(system, { fleet_checks: [{ id: 'kid', ...check, depends_on: [{ node: 'router' }] }] });
+  await run(120_000);
+  expect(observer.told()).toEqual(['firing router/port']);
+  await restore(cluster, await backUp(cluster));
+  observer.mark();
+  await run(60_000);
+  expect(observer.told()).toEqual([]);
+});

@@ -53,14 +53,15 @@ export const notifyTable = defineTable({
   name: 'notify',
   empty: (): NotifyState => ({ notify: tablesOf(), announced: new Map() }),
   records: {
+    // A backup needs all of them. A restore on a new host would otherwise notify what was held back as missed.
     incident: recordsOf('incidents', incident),
-    problemRecord: { ...recordsOf('problems', problemRecord), isRestored: false },
-    flap: { ...recordsOf('flaps', flap), isRestored: false },
+    problemRecord: recordsOf('problems', problemRecord),
+    flap: recordsOf('flaps', flap),
     queuedNotification: recordsOf('queued', queuedNotification),
-    failedNotification: { ...recordsOf('failed', failedNotification), isRestored: false },
-    recentNotification: { ...recordsOf('recent', recentNotification), isRestored: false },
-    receiverRecord: { ...recordsOf('receivers', receiverRecord), isRestored: false },
-    notifierPosition: { ...recordsOf('position', position), isRestored: false },
+    failedNotification: recordsOf('failed', failedNotification),
+    recentNotification: recordsOf('recent', recentNotification),
+    receiverRecord: recordsOf('receivers', receiverRecord),
+    notifierPosition: recordsOf('position', position),
     announced: {
       schema: z.tuple([z.string(), healthEvent]),
       save: ({ announced }) => announced,

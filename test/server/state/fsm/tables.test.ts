@@ -311,11 +311,12 @@ test('a restore brings back the rows of every table that is restored, and raises
   // These are merged by time: see `test/server/state/fsm/availability/record.slow.test.ts`.
   // A cluster keeps its own steps of the clock: see `clock.test.ts`.
   // Its subscribers have not heard what another cluster has announced.
-  // It sends none of that cluster's notifications.
+  // Of the notifier's rows, it takes only the incidents. The others are for a restore on a new host.
   // A target keeps only remote agents: see `test/sim/remote/restored-backup.slow.test.ts`.
   const isCopied = ([kind]: StateRecord) =>
-    !['announced', 'queuedNotification', 'targetAgents'].includes(kind) &&
-    !['availability', 'clock'].includes(recordKinds.get(kind)!.table.name);
+    kind === 'incident' ||
+    (kind !== 'targetAgents' &&
+      !['availability', 'clock', 'notify'].includes(recordKinds.get(kind)!.table.name));
   const rowsOf = (of: State) =>
     JSON.stringify(
       viewState(of).records.slice(1).filter(isRestored).filter(isCopied),
