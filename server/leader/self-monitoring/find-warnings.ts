@@ -9,6 +9,7 @@ import { shortenedText } from '../../../proto/schema/bounded.ts';
 import { generalReceivers, unroutedAdvice, unroutedSeverity } from '../../../proto/schema/notify/audience.ts';
 import { choicesOf, receiversWith } from '../../../proto/schema/notify/choices.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
+import { receiversIn, writtenRoutes } from '../../../proto/schema/notify/routes.ts';
 import { memberWithId } from '../../gossip-view.ts';
 import { findingTexts } from '../../notify/applied/findings.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
@@ -155,7 +156,16 @@ function remoteWarning({ leader }: MonitorContext): WarningDraft | null {
   const { isOpen: _, ...draft } = draftOf(leader, 'remote', '', leader.id);
   const output =
     'The servers have lost all remote agents at once, so the fault is probably at their own end. Check the reverse proxy, the DNS name in `remote.advertise_url`, and the link to the internet. Until a remote agent answers, no remote host or site is monitored.';
-  return { ...draft, output };
+  const config = leader.notify.config();
+  if (config === null || config.hasQuorumList) return { ...draft, output };
+  // This warning replaces the messages about the remote hosts, which any route may select.
+  const routed = new Set(receiversIn(writtenRoutes(config.routes)));
+  const others = config.receivers.filter((each) => each.default === undefined && routed.has(each.name));
+  return {
+    ...draft,
+    output,
+    receivers: [...new Set([...draft.receivers, ...others.map(({ name }) => name)])],
+  };
 }
 
 function configWarnings({ leader, probes }: MonitorContext): WarningDraft[] {

@@ -175,3 +175,16 @@ test('the route and the filter of a site do not hear of another site that shares
     expect([observer.told(site), events.map(lineOf)]).toEqual([[`firing ${site}`], [`firing ${site}`]]);
   }
 });
+
+test('the receiver of one site hears of the loss of all remote agents, beside that of the operators', async () => {
+  const notify = {
+    receivers: [webhook('ops'), webhook('shop')],
+    routes: [{ receiver: 'shop', match: { site: 'lisbon' } }],
+  };
+  const hosts = { ...siteOf('lisbon', 1), r1: {}, r2: {} };
+  const { cluster, observer, run } = await started({ servers: 1, hosts, serverFile: { notify } });
+  cluster.internet.isServersLinkUp = false;
+  await run(2 * minuteMs);
+  for (const name of ['ops', 'shop'])
+    expect(observer.told(name), name).toEqual([expect.stringMatching(/^firing \S*_server_remote$/)]);
+});
