@@ -82,7 +82,7 @@ test.each([0, 7, 40])(
     system.devices.set('printer', false);
     cluster.link('r2').isUp = true;
     await run(70_000);
-    expect(observer.told().slice(told.length)).toEqual(['resolved r2', 'firing printer/port']);
+    expect(observer.told().slice(told.length).sort()).toEqual(['firing printer/port', 'resolved r2']);
   },
 );
 

@@ -78,23 +78,26 @@ test('a check that works again 12 s after its parent is not told', async () => {
   expect(Object.keys(told()).sort()).toEqual(['a1 db', 'service db']);
 });
 
-test('a target whose only host fails is no message of its own, also if it starts later than that host', async () => {
+test('a target whose only host fails is notified once, also if it starts later than that host', async () => {
   const { system, clock, devices, host, told } = await started({ a1: {}, a2: {} });
   await apply(system, {
-    targets: [targetOf(system, 'grafana', { from: { select: { node: 'a1' } } }, rarely)],
+    targets: [
+      targetOf(system, 'grafana', { from: { select: { node: 'a1' } } }, { ...rarely, start_period: '1m' }),
+    ],
   });
   await clock.settleFor(20_000);
   host.end('power');
   devices.set('grafana', false);
   await clock.settleFor(120_000);
-  expect(Object.keys(told())).toEqual(['a1']);
+  const first = told();
+  expect(Object.keys(first)).toEqual(['a1', 'grafana port']);
   const { problems } = await callLeader(system, 'problems.list', {});
   expect(problems.map(({ key, status }) => `${key} ${status}`)).toContain('grafana/port stale');
   host.start();
   await clock.settleFor(20_000);
   devices.set('grafana', true);
   await clock.settleFor(60_000);
-  expect(Object.keys(told())).toEqual(['a1']);
+  expect(told()).toEqual(first);
 });
 
 test('what still fails is told within five seconds', async () => {

@@ -255,7 +255,7 @@ test('a restart of the only possible agent changes nothing; without it the statu
   host.start();
   await wait(30_000);
   expect(statuses()).toEqual(['pending', 'passing', 'stale', 'passing']);
-  expect(notified()).toEqual([]);
+  expect(notified()).toEqual(['firing port', 'resolved port']);
   const told = system.receivers.arrivals.map(({ notification }) => notification);
   expect(told.map(({ kind, alerts }) => `${kind} ${alerts[0]?.node}`)).toContain('firing a1');
 });

@@ -269,7 +269,8 @@ export class FakeServer implements Rpc {
         .filter(({ Offset }) => Offset > after)
         .slice(0, limit)
         .map(StoredEvent.from);
-    const events = { logId: this.logId, first: this.firstKept, last: this.lastOffset, missing: null, read };
+    const range = { logId: this.logId, first: this.firstKept, last: this.lastOffset };
+    const events = { ...range, missing: null, damage: [], read };
     const consensus = { fsm: this.#fsm, events, history: { index: new EventIndex(events, realClock) } };
     const request = { consensus, context: { clock: realClock }, caller: { access: () => this.access } };
     const { parse, handle } = realMethods[method];
