@@ -211,6 +211,9 @@ export const outputAgeMsMax = 15 * 60_000;
 /** Maximum number of silences that one `rollcall silence add` adds. */
 export const addedSilencesMax = 100;
 
+/** Maximum number of the checks that a repair names as watching the program which it restarts. */
+export const restartedChecksMax = 32;
+
 /** The phases of `rollcall maint -- COMMAND`; see `agent/local/maint-commands.ts`. */
 export const workPhases = ['waiting', 'ready', 'running', 'checking', 'ended'] as const;
 /** The check id of the servers' warning that a receiver accepts no notifications. */

@@ -5,9 +5,13 @@
 import type { CheckRunner } from '../../../checks/runner.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { affectsDiscovery, coveredBy, type Dependency } from '../../../proto/schema/check-labels.ts';
-import { sameFailureMs, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
+import {
+  restartedChecksMax,
+  sameFailureMs,
+  serviceMaintenancePrefix,
+} from '../../../proto/schema/constants.ts';
 import type { CheckDefinition } from '../../../proto/schema/definitions.ts';
-import { type ParentsVerdict, restartedChecksMax } from '../../../proto/schema/rpc/parents.ts';
+import type { ParentsVerdict } from '../../../proto/schema/rpc/parents.ts';
 import type { LocalState } from '../local-state.ts';
 
 interface Host {

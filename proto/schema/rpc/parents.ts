@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { boundedCheckId, boundedName } from '../bounded.ts';
 import type { Dependency } from '../check-labels.ts';
+import { restartedChecksMax } from '../constants.ts';
 import { call } from './wire.ts';
 
 /** What the servers know about the parents in the `depends_on` of a check and of its node. */
@@ -14,9 +15,6 @@ export interface ParentsVerdict {
   /** How long after the check a parent may be found to have failed. */
   readonly verdictMs: number;
 }
-
-/** Maximum number of the checks in `restarted`. */
-export const restartedChecksMax = 32;
 
 export const parentsRpc = {
   'check.parents': call(
