@@ -115,12 +115,8 @@ describeWithNamespace('the actions of the web page', ['chromium-headless-shell']
   const press = ({ option }: PageAction, button: Locator) =>
     option ? button.focus().then(() => button.selectOption(option)) : button.press('Enter');
 
-  /** Taps twice at one place, whatever is there by then. */
-  async function doubleTap(button: Locator): Promise<void> {
-    await button.tap({ trial: true });
-    const { x, y, width, height } = (await button.boundingBox())!;
-    await page.mouse.dblclick(x + width / 2, y + height / 2, { delay: 40 });
-  }
+  /** Taps twice at one place, whatever is there by then. Playwright aims anew if the page moves before the first tap. */
+  const doubleTap = (button: Locator) => button.dblclick({ delay: 40 });
 
   describe.each(actions)('$name', (action) => {
     const { fields, required, question, effects, result, meanwhile } = action;

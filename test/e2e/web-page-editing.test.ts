@@ -585,7 +585,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await field('Timeout').fill('20s');
     await field('Gets everything').selectOption('false');
     await press('Save');
-    await see('hook gets no warnings about the servers');
+    await see('the receiver hook gets nothing');
     await press('Save anyway');
     await see('Saved by Otto');
     await photograph(page, 'imported-receivers');
