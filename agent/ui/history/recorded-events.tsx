@@ -5,6 +5,7 @@ import { byObservation } from '../../../proto/schema/event-time.ts';
 import type { ApiFoundEvents } from '../../api/http/events/event-routes-schemas.ts';
 import { type Params, requestInTurn, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
+import { PageButton } from '../parts/pager.tsx';
 import { At } from '../parts/since.tsx';
 import { query, setQuery } from '../route.ts';
 import { linesOf } from '../text/event-lines.ts';
@@ -49,6 +50,7 @@ export function EventPages({ params, linesMax = 50 }: { params: Params; linesMax
   const { Events, Since } = found;
   const { used } = linesOf(Events, linesMax);
   const Before = used < Events.length ? Events[used - 1]!.Event.Offset : found.Before;
+  const openNewer = () => setQuery('before', opened.current.starts.pop() ?? '');
   const openOlder = () => {
     opened.current.starts.push(before);
     setQuery('before', `${Before}`);
@@ -59,16 +61,12 @@ export function EventPages({ params, linesMax = 50 }: { params: Params; linesMax
       <p class="more">
         {(Before !== 0 || before !== '') && (
           <>
-            <button
-              type="button"
-              disabled={before === ''}
-              onClick={() => setQuery('before', opened.current.starts.pop() ?? '')}
-            >
+            <PageButton isDisabled={before === ''} turn={openNewer}>
               Newer
-            </button>{' '}
-            <button type="button" disabled={Before === 0} onClick={openOlder}>
+            </PageButton>{' '}
+            <PageButton isDisabled={Before === 0} turn={openOlder}>
               Older
-            </button>{' '}
+            </PageButton>{' '}
           </>
         )}
         {Since !== '' && used === Events.length && used < pageEvents && (

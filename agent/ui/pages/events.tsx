@@ -1,6 +1,7 @@
 import { useEffect } from 'preact/hooks';
 import { EventPages } from '../history/recorded-events.tsx';
 import { Choice, SearchBar } from '../parts/search.tsx';
+import { TimeField } from '../parts/time-field.tsx';
 import { query, setQuery } from '../route.ts';
 import { searchWords } from '../text/event-lines.ts';
 
@@ -34,22 +35,5 @@ export function Events() {
         params={{ q: searchWords(query('q')), kind, status, since: query('since'), until: query('until') }}
       />
     </>
-  );
-}
-
-/** The address has the time in UTC, so that it means the same for a colleague in another time zone. */
-function TimeField({ name, label }: { name: string; label: string }) {
-  const wallMs = Date.parse(query(name));
-  const local = wallMs ? new Date(wallMs - new Date(wallMs).getTimezoneOffset() * 60_000).toISOString() : '';
-  const set = (text: string) => setQuery(name, Date.parse(text) ? new Date(text).toISOString() : '');
-  return (
-    <label>
-      {label}{' '}
-      <input
-        type="datetime-local"
-        defaultValue={local.slice(0, 16)}
-        onChange={(event) => set(event.currentTarget.value)}
-      />
-    </label>
   );
 }

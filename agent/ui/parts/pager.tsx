@@ -26,12 +26,12 @@ export function usePager(limit: number, selection = ''): Pager {
     if (offset >= count) goTo((Math.ceil(count / limit) - 1) * limit);
     return (
       <p class="more">
-        <button type="button" disabled={offset === 0} onClick={() => goTo(offset - limit)}>
+        <PageButton isDisabled={offset === 0} turn={() => goTo(offset - limit)}>
           Previous
-        </button>{' '}
-        <button type="button" disabled={offset + limit >= count} onClick={() => goTo(offset + limit)}>
+        </PageButton>{' '}
+        <PageButton isDisabled={offset + limit >= count} turn={() => goTo(offset + limit)}>
           Next
-        </button>{' '}
+        </PageButton>{' '}
         {(offset + 1).toLocaleString()} to {Math.min(count, offset + limit).toLocaleString()} of{' '}
         {count.toLocaleString()} are shown.
       </p>
@@ -40,7 +40,27 @@ export function usePager(limit: number, selection = ''): Pager {
   return { page: { offset, limit }, buttons };
 }
 
-/** The same for a list that the page has as a whole, so that thousands of rows do not slow down the browser. */
+interface PageButtonProps {
+  readonly isDisabled: boolean;
+  readonly children: ComponentChildren;
+  turn(): void;
+}
+
+/** A button in the paragraph below a list. It shows another page of that list, from its first row. */
+export function PageButton({ isDisabled, turn, children }: PageButtonProps) {
+  const press = (button: HTMLElement) => {
+    const section = button.closest('p')!.parentElement!;
+    if (section.getBoundingClientRect().top < 0) section.scrollIntoView();
+    turn();
+  };
+  return (
+    <button type="button" disabled={isDisabled} onClick={(event) => press(event.currentTarget)}>
+      {children}
+    </button>
+  );
+}
+
+/** Pages a list that the page has as a whole, so that thousands of rows do not slow down the browser. */
 export function usePaged<Item>(items: readonly Item[]) {
   const { page, buttons } = usePager(100);
   return { shown: items.slice(page.offset, page.offset + page.limit), more: buttons(items.length) };
