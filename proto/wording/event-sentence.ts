@@ -6,6 +6,7 @@ import { builtInChecks } from '../schema/built-in-checks.ts';
 import type { HealthEvent } from '../schema/event.ts';
 import { jobChange, targetChange } from './change-words.ts';
 import { isFailureEvidence } from './failure-sentence.ts';
+import { withInstance } from './instance-name.ts';
 import { editedName } from './node-title.ts';
 
 /** How names, statuses and times are shown, for example as links. */
@@ -37,11 +38,13 @@ export function eventSentence<Part>(
 ): Sentence<Part>[] {
   const { Kind, Node, Service, ServiceName, Check, To, From, Cause, Evidence, Output: output } = event;
   const node = marks.node(Node);
-  const check = marks.check(Node, Check, CheckName || Check);
+  // The instances on one host often share the name of their check, but never its id.
+  const check = marks.check(Node, Check, CheckName ? withInstance(CheckName, ServiceName, Service) : Check);
+  const instance = [node, withInstance('', ServiceName, Service)];
   const service = ServiceName === '' ? Service : marks.service(ServiceName);
   const to = marks.status(To);
   const { By: by, Start } = (Evidence ?? {}) as { By?: string; Start?: string };
-  const maintained = Service === '' ? node : [service, ' on ', node];
+  const maintained = Service === '' ? node : [service, ' on ', ...instance];
   const subject = Check !== '' ? [node, ': ', check] : Node !== '' ? node : service || 'the servers';
   const heldBack = event.Suppressed ? ` Notifications were held back (${event.Suppressed}).` : '';
   const isTie = Check === builtInChecks.disagreement.id;
@@ -90,11 +93,11 @@ export function eventSentence<Part>(
         ` ${Kind === 'repair.started' ? 'began' : 'ended'}: ${output}.`,
       ];
     case 'service.registered':
-      return [node, ' was added to ', service, '.'];
+      return [...instance, ' was added to ', service, '.'];
     case 'service.deregistered':
-      return [node, ' was removed from ', service, '.'];
+      return [...instance, ' was removed from ', service, '.'];
     case 'service.updated':
-      return ['The tags or site of ', service, ' on ', node, ' changed.'];
+      return ['The tags or site of ', service, ' on ', ...instance, ' changed.'];
     case 'service.changed':
       return ['The service ', service, ' became ', to, '.'];
     case 'service.retired':

@@ -26,6 +26,8 @@ export interface NodeFacts {
   readonly isMainCheck?: boolean;
   /** Whether the service stays in service discovery although this check of it fails. */
   readonly keepsService?: boolean;
+  /** What stands for the service if its name would fit several instances on the host; see `instanceName`. */
+  readonly instance?: string;
   /** Whether the check is the warning that the agents of a target disagree. */
   readonly isTie?: boolean;
   /** Whether the problem has ended with the removal of its node, whose kind and title are then unknown. */
@@ -109,7 +111,8 @@ export function titleOf(
       };
     }
     default: {
-      const named = partOf(names);
+      const serviceName = names.instance ?? names.serviceName;
+      const named = partOf({ ...names, serviceName });
       // The warnings of the servers about themselves begin with no short cause.
       if (named === '' || names.node === '' || names.check?.startsWith('_server_'))
         return { ...whole, part: named, subject: [owner, named].filter(Boolean).join(': ') };
@@ -127,7 +130,7 @@ export function titleOf(
       }
       if (isNetwork) return { ...withCause, part: named, subject: `${named} on ${owner}` };
       // One failing check takes the service down, but its recovery says nothing about the other checks.
-      const part = names.isMainCheck || withCause.cause !== '' ? names.serviceName : named;
+      const part = names.isMainCheck || withCause.cause !== '' ? serviceName : named;
       const isDown = isCritical && !names.keepsService;
       return { ...withCause, ...(isDown && { phrase: 'is down' }), part, subject: `${part} on ${owner}` };
     }

@@ -7,6 +7,7 @@ import { deliveryCheckId } from '../../../proto/schema/constants.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import type { Problem, ProblemNotifications } from '../../../proto/schema/rpc/problems.ts';
 import { withoutEnd } from '../../../proto/text/shorten.ts';
+import { instanceName } from '../../../proto/wording/instance-name.ts';
 import { type NodeFacts, titleOf, titleText } from '../../../proto/wording/problem-title.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
 import { resultCauseOf } from '../../state/upgrade/result-causes.ts';
@@ -16,14 +17,28 @@ const measuringTypes = ['snmp', 'script'];
 
 export function nodeFactsOf(
   catalog: Catalog,
-  subject: Pick<Problem, 'node' | 'check'> & { readonly status?: string },
+  subject: Pick<Problem, 'node' | 'check'> & {
+    readonly status?: string;
+    readonly service?: string;
+    readonly serviceName?: string | undefined;
+  },
 ): NodeFacts {
   const nodeTitle = catalog.titleOf(subject.node);
   const isRemoved = !catalog.node(subject.node) && subject.status === '' && !isBuiltIn(subject.check);
   return {
     ...(isRemoved ? { isNodeRemoved: true } : kindFactsOf(catalog, subject)),
     ...(nodeTitle && { nodeTitle }),
+    ...instanceFactsOf(catalog, subject.node, subject.service, subject.serviceName),
   };
+}
+
+/** Names the instance unless it is the only one on its host. Of a removed one, that is no longer known. */
+function instanceFactsOf(catalog: Catalog, node: string, id = '', serviceName = ''): NodeFacts {
+  if (serviceName === '' || id === '' || id === serviceName) return {};
+  const isOnly =
+    catalog.service(node, id) !== undefined &&
+    !catalog.servicesOf(node).some((other) => other.name === serviceName && other.id !== id);
+  return isOnly ? {} : { instance: instanceName(serviceName, id) };
 }
 
 /**

@@ -32,6 +32,7 @@ function message(
     titleOf: () => undefined,
     check: () => rows[0],
     checksOf: () => rows,
+    service: () => undefined,
   } as unknown as Catalog;
   const [check = ''] = types;
   const names = { node: 'shop', service: '', check, name: check, labels: {}, offset: 1 };
