@@ -31,8 +31,8 @@ const statusesOfKind: Partial<Record<EventKind, readonly string[]>> = {
 };
 
 /** The kinds whose events can have a `Service`, and those that can also have a `Check`. */
-const kindsWithService = /^(alert|problem|check|service|maintenance|incident|note|repair)\./;
-const kindsWithCheck = /^(alert|problem|check|maintenance|incident|repair)\./;
+const kindsWithService = /^(alert|problem|check|service|maintenance|incident|note|repair|silence)\./;
+const kindsWithCheck = /^(alert|problem|check|maintenance|incident|repair|silence)\./;
 
 const everyStatus = ['', ...new Set(Object.values(statusesOfKind).flat())];
 

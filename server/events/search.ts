@@ -117,14 +117,13 @@ export async function searchEvents(
 }
 
 type HostEvent = Pick<HealthEvent, 'Offset' | 'Kind' | 'Node' | 'Service' | 'ServiceName' | 'Check'>;
-const hostKinds =
-  /^(?:node\.(?!enrolled|evidence)|maintenance\.(?:started|ended)|check\.changed|note\.|repair\.)/;
+const hostKinds = /^(?:node\.(?!enrolled|evidence)|maintenance\.|silence\.|check\.changed|note\.|repair\.)/;
 
 /** Returns the services that the host had, if this event of the host itself concerns them. */
 function affectedServices(catalog: Catalog, { hosts }: IndexColumns, event: HostEvent): string[] {
   const { Offset, Kind, Node, Service, Check } = event;
   if (Node === '' || Service !== '' || !hostKinds.test(Kind)) return [];
-  const check = /^(?:check|repair)/.test(Kind) && catalog.check(Node, Check);
+  const check = /^(?:check|repair|silence)/.test(Kind) && catalog.check(Node, Check);
   if (check && !affectsDiscovery(check)) return [];
   const present = catalog.servicesOf(Node).map(({ name }) => name);
   return hosts.servicesAt(Node, Offset, present);

@@ -14,6 +14,7 @@ import { dependents } from './level-9-dependents.ts';
 import { pruned } from './level-9-pruned.ts';
 import { receipts } from './level-9-receipts.ts';
 import { secrets } from './level-9-secrets.ts';
+import { silenceEvents } from './level-9-silence-events.ts';
 import { snapshots } from './level-9-snapshots.ts';
 import { uplink } from './level-9-uplink.ts';
 import { zones } from './level-9-zones.ts';
@@ -27,6 +28,7 @@ const parts = [
   pruned,
   receipts,
   secrets,
+  silenceEvents,
   snapshots,
   uplink,
   zones,

@@ -132,6 +132,19 @@ test('a timeline has each event once, in the order of observation, from either e
     }
 });
 
+test("a service's timeline has the silences and plans of its hosts", async () => {
+  const events: Partial<HealthEvent>[] = [
+    { Kind: 'service.registered', Service: 'shop', ServiceName: 'shop' },
+    { Kind: 'silence.changed' },
+    { Kind: 'maintenance.planned' },
+    { Kind: 'silence.changed', Node: 'db' },
+    { Kind: 'silence.changed', Service: 'shop-db', ServiceName: 'shop-db' },
+  ];
+  const empty = { Node: 'web', Service: '', ServiceName: '', Check: '' };
+  const { search } = await indexed(5, (offset) => ({ ...empty, ...events[offset - 1] }));
+  expect((await search({ services: ['shop'] }, { timeline: 'oldest' })).offsets).toEqual([1, 2, 3]);
+});
+
 test("a service's timeline has the events of a host only while it ran there, and a shown line is found", async () => {
   const billing = { Service: 'billing-1', ServiceName: 'billing' };
   const failure = { Kind: 'node.failed', From: 'alive', To: 'failed' } as const;

@@ -52,7 +52,8 @@ function warnAfterOf(request: ApiRequest): number | null | undefined {
   return parseWarnAfter(request.single('warn_after') ?? '', 'warn_after');
 }
 
-export function parseEventFilter(request: ApiRequest): EventFilter {
+/** In a timeline, a service also selects the events of its hosts, which name no service. */
+export function parseEventFilter(request: ApiRequest, { isTimeline = false } = {}): EventFilter {
   // Compiling a filter can be expensive, so refuse a caller without credentials first.
   if (!request.access.hasCredentials) requireEventRead(request.access);
   const filter: EventFilter = {
@@ -70,7 +71,7 @@ export function parseEventFilter(request: ApiRequest): EventFilter {
   // Compile the filter only to validate it. Once a stream has started, it is too late to respond with an
   // error status.
   compileEventFilter(filter, () => undefined);
-  requirePossibleMatch(filter);
+  requirePossibleMatch(isTimeline && !filter.services.includes('') ? { ...filter, services: [] } : filter);
   return filter;
 }
 

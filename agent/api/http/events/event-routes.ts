@@ -114,7 +114,7 @@ async function search(
     throw invalid('timeline', 'newest or oldest');
   const sinceWallMs = timeOf(request, 'since', calendar, clock.wallMs());
   const params = {
-    filter: parseEventFilter(request),
+    filter: parseEventFilter(request, { isTimeline: timeline !== undefined }),
     text: request.get('q'),
     after: offsetOf('after'),
     before: offsetOf('before') || null,

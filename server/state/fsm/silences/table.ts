@@ -22,6 +22,7 @@ import { ruleOf } from '../former-rules.ts';
 import { type ApplyResult, reject, unchanged } from '../outcome.ts';
 import { sharedLimits, tooMany } from '../shared-limits.ts';
 import { type CommandTime, defineTable } from '../table.ts';
+import { subjectOfSilence } from './event-subject.ts';
 import { type IsOrphan, orphansOf, type RetiringNodes } from './removed.ts';
 
 export interface SilencesState {
@@ -207,13 +208,12 @@ export function emitSilenceChange(
   row: SilenceDraft,
   Action: 'added' | 'changed' | 'removed',
 ): void {
-  const [{ node }, what] = [row.match, silenceMatchText(row.match)];
+  const what = silenceMatchText(row.match);
   const Start = Action === 'removed' ? '' : isoTime(row.startWallMs);
   const when = `${row.recurring ? ` at "${row.recurring.cron}"` : ''}${Start && ` from ${Start}`}`;
   change.emit({
     Kind: 'silence.changed',
-    // The other patterns can name services, which a token that may read the node need not be allowed to read.
-    Node: what === `node=${node}` && !/[*?]/.test(node) ? node : '',
+    ...ruleOf(change.state, subjectOfSilence)(change.catalog, row.match),
     Cause: 'operator',
     Output: `${change.author?.By || 'The operator'} ${Action} the silence of ${what} (${durationText(row.durationMs, 'cut')}${when}): ${row.reason}`,
     Evidence: { ID: row.id, Action, Start },

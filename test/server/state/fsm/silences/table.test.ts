@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { type SilenceDraft, silencesMax } from '../../../../../proto/schema/rpc/silences.ts';
+import { commandLevels } from '../../../../../proto/version.ts';
 import { encodeState, StateBuilder, viewState } from '../../../../../server/state/fsm/snapshot.ts';
-import { FsmHarness, startMs } from '../../../fsm-harness.ts';
+import { checkOf, FsmHarness, put as putCheck, serviceOf, startMs } from '../../../fsm-harness.ts';
 
 function put(harness: FsmHarness, id: string, fields: Partial<SilenceDraft> = {}, host?: string) {
   const match = { node: 'web-*', service: '', check: '', tag: '', labels: {} };
@@ -50,4 +51,33 @@ test('hosts that have filled their part of the table leave room for operators', 
   for (let i = 0; i < silencesMax; i++) put(harness, `${i}`, { durationMs: 1e7 }, `web-${i}`);
   expect(put(harness, 'host', {}, 'db-1').error?.message).toContain('hosts already have 1000');
   expect(put(harness, 'operator').error).toBeNull();
+});
+
+test.each([
+  [{ node: 'web-1' }, 'web-1///', 'web-1///'],
+  [{ service: 'shop' }, '/shop/shop/', '///'],
+  [{ node: 'web-1', service: 'shop-1' }, 'web-1/shop-1/shop/', '///'],
+  [{ node: 'web-1', check: 'http' }, 'web-1/shop-1/shop/http', '///'],
+  [{ node: 'web-*' }, '///', '///'],
+  [{ node: 'web-1', service: 'secret' }, '///', '///'],
+  [{ node: 'web-1', check: 'http', service: 'secret' }, '///', '///'],
+  [{ service: 'shop', tag: 'eu' }, '///', '///'],
+])('the event of a silence for %j is about %s, and before level 9 about %s', (patterns, today, before) => {
+  const subjects = [commandLevels.supported, 8].map((level) => {
+    const harness = new FsmHarness(level);
+    harness.alive('web-1');
+    harness.journal('web-1', [
+      {
+        kind: 'service.put',
+        revision: 1,
+        observedAtWallMs: startMs,
+        service: serviceOf('shop-1', { name: 'shop' }),
+      },
+      putCheck(2, checkOf('http', { serviceId: 'shop-1' })),
+    ]);
+    put(harness, 'a', { match: { node: '', service: '', check: '', tag: '', labels: {}, ...patterns } });
+    const { Node, Service, ServiceName, Check } = harness.events.at(-1)!;
+    return [Node, Service, ServiceName, Check].join('/');
+  });
+  expect(subjects).toEqual([today, before]);
 });
