@@ -5,8 +5,8 @@
 import { effect, signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import { changesSent, pause } from '../data/api.ts';
-import { reload } from '../data/polled.ts';
+import { changesSent, isOutage, pause } from '../data/api.ts';
+import { hasFailedReads, reload } from '../data/polled.ts';
 import { path } from '../route.ts';
 import { ignoreSecondClick } from './double-click.ts';
 import { type Mistakes, mistakesOf, refusal } from './mistakes.ts';
@@ -21,12 +21,24 @@ interface Outcome {
   readonly version: string | undefined;
   readonly view?: ComponentChildren;
   readonly mistakes: Mistakes;
+  /** Whether the action has failed because the agent or the servers did not answer. */
+  readonly isOfOutage: boolean;
 }
 
 const outcome = signal<Outcome | null>(null);
 effect(() => {
   if (path.value) outcome.value = null;
 });
+
+const unreadable = refusal('Not done: the page cannot read the current state. Try again.');
+const afterOutage: Mistakes = [
+  { Path: [], Message: 'The last attempt failed while the connection was down. You can try again.' },
+];
+
+/** The cause of an outage is no longer true after its end, but the user must still learn of the failure. */
+function currentMistakes(of: Outcome | null): Mistakes {
+  return of?.isOfOutage && !hasFailedReads.value ? afterOutage : (of?.mistakes ?? []);
+}
 
 /** A read that hangs must not keep a button busy. */
 const reloadMsMax = 8_000;
@@ -60,9 +72,11 @@ export function useAction(version?: unknown) {
     const value = result.status === 'fulfilled' ? result.value : undefined;
     const mistakes = result.status === 'fulfilled' ? [] : mistakesOf(result.reason);
     const view = typeof value === 'function' ? undefined : (value as ComponentChildren);
+    const isOfOutage =
+      result.status === 'rejected' && (result.reason === unreadable || isOutage(result.reason));
     busyText.value = '';
     if (mistakes.length > 0 || view)
-      outcome.value = { owner: self.isGone ? null : self, version: self.version, view, mistakes };
+      outcome.value = { owner: self.isGone ? null : self, version: self.version, view, mistakes, isOfOutage };
     if (typeof value === 'function' && !self.isGone) value();
     self.restoreFocus = restoreFocus;
     await pause(0);
@@ -71,12 +85,12 @@ export function useAction(version?: unknown) {
   /** Rejects if the servers have another version than the page showed when the action began. */
   const requireSeen = async () => {
     const shownPath = path.peek();
-    if (!(await reload())) throw refusal('Not done: the page cannot read the current state. Try again.');
+    if (!(await reload())) throw unreadable;
     if (self.version !== seen || (self.isGone && path.peek() === shownPath))
       throw refusal('Not done: this has changed in the meantime. The page now shows the current state.');
   };
-  const { view, mistakes = [] } = own ?? {};
-  return { run, requireSeen, busyText: busyText.value, view, mistakes, outcome: own };
+  const mistakes = currentMistakes(own);
+  return { run, requireSeen, busyText: busyText.value, view: own?.view, mistakes, outcome: own };
 }
 
 /** Returns a function that keeps the focus near its place if the focused element has been removed. */
@@ -121,7 +135,7 @@ interface ButtonProps {
 export function ActionButton({ work, seen, version, question, of, children }: ButtonProps) {
   const action = useAction(seen ?? version);
   const press = async () => {
-    if (question) await ask(await question());
+    if (question) await ask(question());
     if (seen !== undefined) await action.requireSeen();
     return work();
   };
@@ -140,8 +154,9 @@ export function ActionButton({ work, seen, version, question, of, children }: Bu
 /** Shows why an action has failed if its button has left the page. */
 export function OrphanedOutcome() {
   const element = useRef<HTMLParagraphElement>(null);
-  const text = outcome.value?.owner === null ? textOfMistakes(outcome.value.mistakes) : '';
-  useLayoutEffect(() => element.current?.focus(), [text]);
+  const orphan = outcome.value?.owner === null ? outcome.value : null;
+  const text = textOfMistakes(currentMistakes(orphan));
+  useLayoutEffect(() => element.current?.focus(), [orphan]);
   return text === '' ? null : (
     <p class="banner warn" role="alert" tabIndex={-1} ref={element}>
       {text}

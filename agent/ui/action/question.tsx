@@ -1,7 +1,8 @@
 /** The question before an action. It is modal, so that it stays about the same thing while the page changes. */
-import { signal } from '@preact/signals';
+import { effect, signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { path } from '../route.ts';
 import { ignoreSecondClick } from './double-click.ts';
 import { invalid } from './mistakes.ts';
 
@@ -14,8 +15,18 @@ export interface Question {
 
 const open = signal<(Question & { answer(isYes: boolean): void }) | null>(null);
 
-/** Rejects, without a message, unless the user confirms. */
-export async function ask(question: Question): Promise<void> {
+// A question belongs to its page, which the user can leave with the browser's Back button.
+effect(() => {
+  if (!path.value) return;
+  open.peek()?.answer(false);
+  open.value = null;
+});
+
+/** Rejects, without a message, unless the user confirms on the page that has asked. */
+export async function ask(loading: Question | Promise<Question>): Promise<void> {
+  const askingPath = path.peek();
+  const question = await loading;
+  if (path.peek() !== askingPath) throw invalid([]);
   open.peek()?.answer(false);
   const isYes = await new Promise<boolean>((answer) => (open.value = { ...question, answer }));
   if (!isYes) throw invalid([]);

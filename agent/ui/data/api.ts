@@ -77,6 +77,15 @@ export class ApiError extends Error {
   }
 }
 
+/** A read has got no answer. */
+class NoAnswer extends Error {}
+
+/** Whether the error only says that the agent or the servers are not available at the moment. */
+export function isOutage(error: unknown): boolean {
+  if (error instanceof ApiError) return error.code === 'NO_LEADER' || error.code === 'NO_SERVERS';
+  return error instanceof NoAnswer;
+}
+
 const timeoutMsDefault = 20_000;
 
 export const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms));
@@ -108,7 +117,7 @@ export async function request<T>(
     headers: { Accept: 'application/json', ...(token !== '' && { 'X-Consul-Token': token }), ...headers },
     signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(stop ? [stop] : [])]),
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-  }).catch(() => Promise.reject(new Error('the agent does not respond')));
+  }).catch(() => Promise.reject(new NoAnswer('the agent does not respond')));
   isProxySessionOver.value = response.status === 401 && !response.headers.has(errorCodeHeader);
   if (isProxySessionOver.value) throw new ApiError(401, 'Your session has expired. Reload the page.', null);
   isReadOnly.value = response.headers.has('X-Rollcall-Read-Only');

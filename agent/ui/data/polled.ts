@@ -1,4 +1,5 @@
 /** Repeats the reads of the page: at an interval, after events, and after the user has changed something. */
+import { computed, signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { messageOf } from '../../../proto/errors.ts';
 import { ApiError, pause, requestInTurn } from './api.ts';
@@ -13,6 +14,15 @@ const tickMs = 100;
 
 const readers = new Set<{ readonly isCurrent: boolean; read(): Promise<boolean> }>();
 let eventRounds = 0;
+
+/** The readers of the current state whose last read has failed for a reason on the side of the cluster. */
+const failing = signal<ReadonlySet<object>>(new Set());
+export const hasFailedReads = computed(() => failing.value.size > 0);
+
+function setFailing(reader: object, isFailing: boolean): void {
+  const only = new Set([reader]);
+  if (failing.peek().has(reader) !== isFailing) failing.value = failing.peek().symmetricDifference(only);
+}
 
 export function noteEvents(): void {
   eventRounds += 1;
@@ -44,6 +54,7 @@ export async function follow<T>(
 ): Promise<void> {
   let [value, error, running] = [undefined as T | undefined, '', new AbortController()];
   let [startMs, endMs, eventsSeen, newest] = [0, Number.NaN, 0, Promise.resolve(true)];
+  let isDenied = false;
   const readOnce = async (): Promise<boolean> => {
     // A read that began before a change must not overwrite a later one.
     running.abort();
@@ -55,12 +66,17 @@ export async function follow<T>(
     [value, error] = result.status === 'fulfilled' ? [result.value, ''] : [value, messageOf(result.reason)];
     endMs = Date.now();
     onResult(value, error);
-    return result.status === 'fulfilled' || (result.reason instanceof ApiError && result.reason.status < 500);
+    const refusal = result.status === 'rejected' && result.reason instanceof ApiError ? result.reason : null;
+    isDenied = refusal?.status === 403;
+    const isAnswered = result.status === 'fulfilled' || (refusal !== null && refusal.status < 500);
+    if (reader.isCurrent) setFailing(reader, !isAnswered);
+    return isAnswered;
   };
   const reader = { isCurrent: everyMs <= currentMsMax, read: () => (newest = readOnce()) };
   const restMs = () => {
     if (document.hidden) return always ? everyMsHidden : Infinity;
-    if (error !== '') return reader.isCurrent ? retryMs : currentMsMax;
+    // The message of a failed read must not outlast its cause. A missing right seldom comes by itself.
+    if (error !== '') return isDenied && !reader.isCurrent ? currentMsMax : retryMs;
     if (eventRounds === eventsSeen || !reader.isCurrent) return everyMs;
     return Math.min(everyMs, restFactor * (endMs - startMs));
   };
@@ -70,6 +86,7 @@ export async function follow<T>(
     // Unlike `performance.now`, this clock goes on while a phone sleeps. `endMs` is NaN during a read.
     if (Math.abs(Date.now() - endMs) >= restMs()) void reader.read();
   readers.delete(reader);
+  setFailing(reader, false);
 }
 
 /**
@@ -83,6 +100,8 @@ export function usePolled<T extends object>(path: string, everyMs = currentMsMax
     void follow<T>(path, { everyMs }, stop.signal, (value, error) => setFound([error || value, value]));
     return () => stop.abort();
   }, [path, everyMs, version]);
+  // An error says nothing about another path.
+  useEffect(() => setFound((old) => (typeof old[0] === 'string' ? [undefined, old[1]] : old)), [path]);
   return found;
 }
 
