@@ -26,3 +26,11 @@ export function covers(silence: ApiSilence, { Node, site, ID = '', ...of }: Sile
     )
   );
 }
+
+/** Returns the patterns of a silence for people, such as `web-1, check disk`. */
+export function scopeOf({ Node, Title, Service, Check, Tag, Labels }: ApiSilence): string {
+  const patterns = Object.entries({ '': Title ?? Node, service: Service, check: Check, tag: Tag, ...Labels });
+  return patterns
+    .flatMap(([name, pattern]) => (pattern === '' ? [] : `${name} ${pattern}`.trim()))
+    .join(', ');
+}

@@ -7,7 +7,8 @@ import { type Params, requestInTurn, withParams } from '../data/api.ts';
 import { useLive } from '../data/live.ts';
 import { PageButton } from '../parts/pager.tsx';
 import { At } from '../parts/since.tsx';
-import { query, setQuery } from '../route.ts';
+import { TimeField } from '../parts/time-field.tsx';
+import { href, query, setQuery } from '../route.ts';
 import { linesOf } from '../text/event-lines.ts';
 import { EventList } from './event-list.tsx';
 
@@ -47,7 +48,11 @@ export function EventPages({ params, linesMax = 50 }: { params: Params; linesMax
   const kind = params.kind || kindsWithoutProblems;
   const found = useEvents({ ...params, kind, before, timeline: 'newest' }, pageEvents);
   if (found === undefined) return <p class="quiet">Loading the events …</p>;
-  const { Events, Since } = found;
+  const { Since } = found;
+  // The API also takes the name for the id of an instance, which may belong to another service.
+  const Events = found.Events.filter(
+    ({ Event }) => !params.service || ['', params.service].includes(Event.ServiceName),
+  );
   const { used } = linesOf(Events, linesMax);
   const Before = used < Events.length ? Events[used - 1]!.Event.Offset : found.Before;
   const openNewer = () => setQuery('before', opened.current.starts.pop() ?? '');
@@ -79,11 +84,28 @@ export function EventPages({ params, linesMax = 50 }: { params: Params; linesMax
   );
 }
 
-export function RecordedEvents({ params }: { params: Params }) {
+/** The events of one service or node, on its own page. */
+export function RecordedEvents({ of }: { of: { service: string } | { node: string } }) {
+  const params = { ...of, since: query('since'), until: query('until') };
   return (
     <section>
-      <h2>Events</h2>
+      <div class="title">
+        <h2>Events</h2>
+        <a href={withParams(href('events'), params)}>Open in Events</a>
+      </div>
+      <div class="search">
+        <PeriodFields />
+      </div>
       <EventPages params={params} linesMax={8} />
     </section>
+  );
+}
+
+export function PeriodFields() {
+  return (
+    <>
+      <TimeField name="since" label="From" />
+      <TimeField name="until" label="Until" />
+    </>
   );
 }

@@ -3,6 +3,7 @@
 import { useState } from 'preact/hooks';
 import { requestTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
+import { withInstance } from '../../../proto/wording/instance-name.ts';
 import type { ApiHistory } from '../../api/http/events/history-schemas.ts';
 import type { ApiValue, CheckValues } from '../../api/http/ui/check-values-schemas.ts';
 import { hasRuns } from '../data/lists.ts';
@@ -84,7 +85,7 @@ function useChosenCheck(checks: readonly ListedCheck[]) {
     >
       {measuring.map((one) => (
         <option key={keyOf(one)} value={keyOf(one)}>
-          {one.Name} on {one.Node}
+          {withInstance(one.Name, one.ServiceName, one.ServiceID)} on {one.Node}
         </option>
       ))}
     </select>

@@ -1,4 +1,5 @@
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
+import { withInstance } from '../../../proto/wording/instance-name.ts';
 import { hasRuns, useCheckFigures, useList, useProblems } from '../data/lists.ts';
 import { CheckHistory } from '../history/history.tsx';
 import { Values } from '../history/values.tsx';
@@ -49,7 +50,8 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
           Check of{' '}
           {check !== undefined && check.ServiceName !== '' && (
             <>
-              <a href={serviceHref(check.ServiceName)}>{check.ServiceName}</a> on{' '}
+              <a href={serviceHref(check.ServiceName)}>{check.ServiceName}</a>
+              {withInstance('', check.ServiceName, check.ServiceID)} on{' '}
             </>
           )}
           <a href={nodeHref(node)}>{nodeTitle ?? node}</a>

@@ -2,6 +2,7 @@
 
 import type { ListedCheck, ListedNode, ListedService } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
+import { withInstance } from '../../../proto/wording/instance-name.ts';
 import { countText, kindCount } from '../../api/text/problems.ts';
 import { kindTitles } from '../../api/text/report.ts';
 import { AddLinks, applyKeys } from '../edit/links.tsx';
@@ -110,7 +111,7 @@ const checkColumns: Columns<ListedCheck> = {
   ),
   'Belongs to': ({ Node, NodeTitle }) => NodeTitle ?? Node,
   Kind: ({ NodeKind }) => kindTitles[NodeKind],
-  Service: ({ ServiceName }) => ServiceName,
+  Service: ({ ServiceName, ServiceID }) => withInstance(ServiceName, ServiceName, ServiceID),
   For: (check) => (
     <Since ms={Date.parse(check.NodeState === 'alive' ? check.Since : check.NodeSince)} word="" />
   ),

@@ -85,7 +85,7 @@ export function NodePage({ name }: { name: string }) {
         <AvailabilityHistory kind="node" name={name} version={version} isSite={node?.Kind === 'site'} />
       )}
       {!isFailed && <FailureStorySection node={name} isFailed={false} />}
-      <RecordedEvents params={{ node: name }} />
+      <RecordedEvents of={{ node: name }} />
       {(isTarget || node?.Kind === 'job') && <DefinitionDetails name={name} />}
     </>
   );

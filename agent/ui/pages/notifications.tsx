@@ -6,11 +6,12 @@ import type { ApiNotification, NotifyStatus } from '../../../proto/schema/api/no
 import { countText } from '../../api/text/problems.ts';
 import { usePolled } from '../data/polled.ts';
 import { mayOperate } from '../data/rights.ts';
+import { scopeOf } from '../data/silence-match.ts';
 import { silences } from '../data/silences.ts';
 import { Heartbeat } from '../edit/heartbeat.tsx';
 import { MessageSettingsForm } from '../edit/message-settings.tsx';
 import { Sentences } from '../edit/who-is-told.tsx';
-import { EndSilence, scopeOf } from '../parts/silence-note.tsx';
+import { EndSilence } from '../parts/silence-note.tsx';
 import { When } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { StillToSetUp } from '../parts/still-to-set-up.tsx';

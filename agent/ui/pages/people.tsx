@@ -1,6 +1,6 @@
 /** The page on which an administrator gives colleagues their tokens, and takes them away. */
 
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { rolePolicy } from '../../../proto/acl/roles.ts';
 import { ActionButton, ActionOutput, useAction } from '../action/action.tsx';
 import { useForm } from '../action/form.tsx';
@@ -128,6 +128,11 @@ function AddPerson({ people }: { people: readonly Token[] | undefined }) {
   const form = useForm({ textsOf: () => ({ Role: 'on-call' }) });
   const [created, setCreated] = useState<Token>();
   const added = people?.every(({ AccessorID }) => AccessorID !== created?.AccessorID) ? undefined : created;
+  const box = useRef<HTMLDivElement>(null);
+  // Below a long list, the token would appear outside of the window.
+  useLayoutEffect(() => {
+    if (added) box.current?.scrollIntoView({ block: 'nearest' });
+  }, [added]);
   const address = useSharedAddress();
   const [name, role] = [form.text('Name'), form.text('Role') as Role];
   const add = async () => {
@@ -148,7 +153,7 @@ function AddPerson({ people }: { people: readonly Token[] | undefined }) {
     <section>
       <h2>Add a person</h2>
       {form.view(fields.map(form.input), 'Add', add)}
-      <div class={added && 'definition'} role="status">
+      <div class={added && 'definition'} role="status" ref={box}>
         {added && (
           <>
             <p>

@@ -1,7 +1,8 @@
 import { consulServiceName } from '../../../proto/schema/constants.ts';
-import type { ListedInstance } from '../../../proto/schema/lists.ts';
+import type { ListedInstance, ListedNode } from '../../../proto/schema/lists.ts';
 import { shutdownText } from '../../../proto/wording/shutdown-text.ts';
 import { useList } from '../data/lists.ts';
+import { ofNode } from '../data/silence-match.ts';
 import { silencesOf } from '../data/silences.ts';
 import { AvailabilityHistory } from '../history/history.tsx';
 import { RecordedEvents } from '../history/recorded-events.tsx';
@@ -9,10 +10,11 @@ import { Values } from '../history/values.tsx';
 import { Labels } from '../parts/about.tsx';
 import { Actions, MaintenanceBanner } from '../parts/actions.tsx';
 import { CheckList } from '../parts/check-list.tsx';
+import { RunningPlans } from '../parts/maintenance.tsx';
 import { usePager } from '../parts/pager.tsx';
 import { ProblemList } from '../parts/problem-list.tsx';
 import { SearchBar, searchParams } from '../parts/search.tsx';
-import { SilenceNote } from '../parts/silence-note.tsx';
+import { Silenced, SilenceNote } from '../parts/silence-note.tsx';
 import { Since } from '../parts/since.tsx';
 import { Status } from '../parts/status.tsx';
 import { href, nodeHref } from '../route.ts';
@@ -25,6 +27,8 @@ export function ServicePage({ name }: { name: string }) {
   const found = useList('services', { service: name });
   const pager = usePager(instancesPerPage, JSON.stringify(searchParams()));
   const instances = useList('instances', { service: name, ...searchParams(), ...pager.page });
+  const hostNames = [...new Set(instances?.Rows.map(({ Node }) => Node))];
+  const hosts = useList('nodes', { service: name, name: hostNames, limit: instancesPerPage });
   if (found === undefined) return <h1 tabIndex={-1}>{serviceTitle(name)}</h1>;
   const [service] = found.Rows;
   const { Rows = [], Total = 0 } = instances ?? {};
@@ -63,11 +67,16 @@ export function ServicePage({ name }: { name: string }) {
         />
       )}
       {Rows.map((instance) => (
-        <InstanceSection key={`${instance.Node} ${instance.ID}`} name={name} instance={instance} />
+        <InstanceSection
+          key={`${instance.Node} ${instance.ID}`}
+          name={name}
+          instance={instance}
+          host={hosts?.Rows.find(({ Name }) => Name === instance.Node)}
+        />
       ))}
       {pager.buttons(instances?.Matching)}
       <Values checks={checks} />
-      <RecordedEvents params={{ service: name }} />
+      <RecordedEvents of={{ service: name }} />
     </>
   );
 }
@@ -81,11 +90,12 @@ function AbsentHosts({ service }: { service: string }) {
   if (found === undefined || found.Matching === 0) return null;
   return (
     <ul class="banner">
-      {found.Rows.map(({ Name, Status: status, Since: since, ShutdownUnconfirmed }) => (
-        <li key={Name}>
-          Its host <a href={nodeHref(Name)}>{Name}</a> {shutdownText(ShutdownUnconfirmed)}, and{' '}
-          {status === 'missing' ? 'has not returned' : 'is expected back'}.{' '}
-          <Since ms={Date.parse(since)} word="Away for" />
+      {found.Rows.map((host) => (
+        <li key={host.Name}>
+          Its host <a href={nodeHref(host.Name)}>{host.Name}</a> {shutdownText(host.ShutdownUnconfirmed)}, and{' '}
+          {host.Status === 'missing' ? 'has not returned' : 'is expected back'}.{' '}
+          <Since ms={Date.parse(host.Since)} word="Away for" />
+          <Silenced of={ofNode(host)} />
         </li>
       ))}
       {found.Matching > found.Rows.length && <li>{found.Matching - found.Rows.length} more are away.</li>}
@@ -93,10 +103,17 @@ function AbsentHosts({ service }: { service: string }) {
   );
 }
 
-function InstanceSection({ name, instance }: { name: string; instance: ListedInstance }) {
+interface InstanceProps {
+  readonly name: string;
+  readonly instance: ListedInstance;
+  /** Undefined while it loads. */
+  readonly host: ListedNode | undefined;
+}
+
+function InstanceSection({ name, instance, host }: InstanceProps) {
   const { Node, ID, Address, Checks, CheckCount } = instance;
   const Tags = Checks.find(({ ServiceID }) => ServiceID === ID)?.Tags ?? [];
-  const subject = { Node, ServiceID: ID, ServiceName: name, Tags };
+  const subject = { ...(host && ofNode(host)), Node, ServiceID: ID, ServiceName: name, Tags };
   return (
     <section>
       <div class="title">
@@ -110,7 +127,8 @@ function InstanceSection({ name, instance }: { name: string; instance: ListedIns
         <Status status={instance.Status} />
       </div>
       <MaintenanceBanner of={instance} />
-      {silencesOf(subject)[0] !== silencesOf({ ServiceName: name })[0] && <SilenceNote of={subject} />}
+      {host && <RunningPlans node={host} />}
+      <SilenceNote of={subject} shown={silencesOf({ ServiceName: name })} />
       {instance.NodeState === 'failed' ? (
         <p>The host does not respond.</p>
       ) : (

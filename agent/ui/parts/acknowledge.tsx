@@ -8,6 +8,7 @@ import { commentLengthMax } from '../../../proto/text/comment.ts';
 import {
   acknowledgementText,
   endedText,
+  personText,
   type ShownAcknowledgement,
 } from '../../../proto/wording/acknowledgements.ts';
 import { joinNames } from '../../../proto/wording/join-names.ts';
@@ -21,6 +22,7 @@ import { ApiError, author, change, type Params, request } from '../data/api.ts';
 import { problemsPath } from '../data/lists.ts';
 import { isStale } from '../data/live.ts';
 import { maySilence, userName } from '../data/rights.ts';
+import { checkNameOf } from '../text/names.ts';
 import { LoginToAcknowledge } from './token-form.tsx';
 
 /**
@@ -45,6 +47,7 @@ export function Acknowledge(props: { problem: ApiProblem; related?: readonly Api
       entries={entriesOf(all, problem)}
       released={entriesOf(together, problem)}
       count={count}
+      isExpected={problem.Expected}
       load={async () => together.filter((each) => each === problem || followsCard(each))}
     />
   );
@@ -57,6 +60,7 @@ interface Entry extends ShownAcknowledgement {
 }
 
 const textOf = (entry: Entry) => `Acknowledged by ${acknowledgementText(entry)}`;
+const personOf = ({ By, Receiver }: Entry) => `Acknowledged by ${personText(By, Receiver)}`;
 
 /** Lists an acknowledgement once, even if it belongs to several problems. */
 function entriesOf(problems: readonly ApiProblem[], main?: ApiProblem): Entry[] {
@@ -72,9 +76,10 @@ function entriesOf(problems: readonly ApiProblem[], main?: ApiProblem): Entry[] 
   }));
 }
 
-function nameOf({ Kind, Node, NodeTitle = Node, ServiceName, CheckID, CheckName }: ApiProblem): string {
+function nameOf(problem: ApiProblem): string {
+  const { Kind, Node, NodeTitle = Node, ServiceName } = problem;
   if (Kind === 'service') return `Service ${ServiceName}`;
-  return Kind === 'node' ? NodeTitle : `${CheckName || CheckID} on ${NodeTitle}`;
+  return Kind === 'node' ? NodeTitle : `${checkNameOf(problem)} on ${NodeTitle}`;
 }
 
 /**
@@ -133,7 +138,16 @@ export function AcknowledgeGroup({ newest, group, members, services }: GroupProp
   }));
   const ofServices = entriesOf(services).filter((each) => !ofGroup.map(textOf).includes(textOf(each)));
   const entries = [...ofGroup, ...ofServices];
-  return <Form texts={texts} entries={entries} released={entries} count={count} load={load} />;
+  return (
+    <Form
+      texts={texts}
+      entries={entries}
+      released={entries}
+      count={count}
+      isExpected={newest.Expected}
+      load={load}
+    />
+  );
 }
 
 interface FormProps {
@@ -143,6 +157,8 @@ interface FormProps {
   readonly released: readonly Entry[];
   /** Number of unacknowledged problems. */
   readonly count: number;
+  /** Whether a silence or maintenance, for example, holds the notifications back anyway. */
+  readonly isExpected: boolean;
   /** Fetches the problems that the buttons change. */
   load(): Promise<readonly ApiProblem[]>;
 }
@@ -156,7 +172,7 @@ const commentField = {
 
 type Action = 'ack' | 'release';
 
-function Form({ texts, entries, released, count, load }: FormProps) {
+function Form({ texts, entries, released, count, isExpected, load }: FormProps) {
   const [asking, setAsking] = useState<Action | null>(null);
   const action = useAction([entries, count]);
   const form = useForm();
@@ -207,7 +223,13 @@ function Form({ texts, entries, released, count, load }: FormProps) {
         <div class="outcome" key={`${entry.of} ${textOf(entry)}`}>
           {entry.of !== '' && <span class="where">{entry.of}: </span>}
           {/* The badge also takes the color from the card, so it is only for a card that needs nobody else. */}
-          {count === 0 ? <strong class="acknowledged">{textOf(entry)}</strong> : textOf(entry)}
+          {count === 0 ? <strong class="acknowledged">{personOf(entry)}</strong> : personOf(entry)}
+          {entry.Comment && (
+            <p class="comment">
+              <span class="hidden-text">: </span>
+              {entry.Comment}
+            </p>
+          )}
         </div>
       ))}
       <div class="where">
@@ -234,8 +256,10 @@ function Form({ texts, entries, released, count, load }: FormProps) {
           <>
             {asking === 'release' && (
               <span>
-                This ends {endedText(released)}. The problem is notified again, and reminders and escalation
-                resume.
+                This ends {endedText(released)}.{' '}
+                {isExpected
+                  ? 'The problem is notified again once no silence or maintenance holds it back.'
+                  : 'The problem is notified again, and reminders and escalation resume.'}
               </span>
             )}
             {form.nameInput()}

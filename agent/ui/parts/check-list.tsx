@@ -4,6 +4,7 @@ import type { ComponentChildren } from 'preact';
 import { networkTypes } from '../../../proto/schema/check-type-table.ts';
 import type { ListedCheck } from '../../../proto/schema/lists.ts';
 import { causeOf, nothingFound, outputText, readOutput } from '../../../proto/wording/check-output.ts';
+import { withInstance } from '../../../proto/wording/instance-name.ts';
 import { useCheckFigures, useCheckHistories } from '../data/lists.ts';
 import { RecentBar } from '../history/recent-bar.tsx';
 import { checkHref } from '../route.ts';
@@ -25,13 +26,17 @@ export function CheckList({ checks, agentsOf }: Props) {
   const shortened = (text: string) => (agentsOf && checks.length === 1 ? text.split('\n')[0]! : text);
   const rank = ({ Figures, Output }: ListedCheck) => Number(nothingFound.test(Figures?.Output ?? Output));
   const rows = useCheckHistories(useCheckFigures(checks)).toSorted((a, b) => rank(a) - rank(b));
+  const nameOf = ({ ID, Name, ServiceName, ServiceID }: ListedCheck) =>
+    checks.some((other) => other.Name === Name && other.ID !== ID)
+      ? withInstance(Name, ServiceName, ServiceID)
+      : Name;
   return (
     <ul class="check-rows">
       {rows.map((check) => (
         <li key={check.ID}>
           {isAway ? <Status status="" label={`was ${check.Status}`} /> : <Status status={check.Status} />}
           <a class="name" href={checkHref(check.Node, check.ID)}>
-            {check.Name}
+            {nameOf(check)}
           </a>
           <div class="value">
             <Output text={shortened(resultText(check, checks.length > 1)) || check.Notes} lines={3} />

@@ -4,6 +4,7 @@
  */
 
 import { outputText } from '../../../proto/wording/check-output.ts';
+import { withInstance } from '../../../proto/wording/instance-name.ts';
 import { useList } from '../data/lists.ts';
 import { checkHref, nodeHref } from '../route.ts';
 import { Output } from './output.tsx';
@@ -32,7 +33,7 @@ export function LastFailures() {
       <Failures
         failures={checks?.Rows.map((check) => ({
           status: check.Status,
-          name: `${check.NodeTitle ?? check.Node}: ${check.Name}`,
+          name: `${check.NodeTitle ?? check.Node}: ${withInstance(check.Name, check.ServiceName, check.ServiceID)}`,
           link: checkHref(check.Node, check.ID),
           output: outputText(check.Output),
         }))}

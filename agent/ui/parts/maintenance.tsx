@@ -14,6 +14,7 @@ import { endSilences, type Plan, subjectOfPlan } from '../maintenance/plans.ts';
 import { href } from '../route.ts';
 import { lengthText } from '../text/plans.ts';
 import { Actions, MaintenanceBanner, setMaintenanceMode } from './actions.tsx';
+import { AfterEnd } from './after-end.tsx';
 import { SilenceNote } from './silence-note.tsx';
 import { When } from './since.tsx';
 import { Turns } from './turns.tsx';
@@ -26,13 +27,24 @@ interface Props {
   readonly children?: ComponentChildren;
 }
 
+/** Returns the plans that are not over, the running ones first. */
+function plansOf(node: ListedNode): ApiSilence[] {
+  return (silences.value ?? [])
+    .filter((each) => each.Maintenance && (each.ActiveUntil || each.Next) && covers(each, ofNode(node)))
+    .sort((a, b) => (a.ActiveUntil ? '' : a.Next).localeCompare(b.ActiveUntil ? '' : b.Next));
+}
+
+/** For the page of a service, whose instance is in maintenance with its host. */
+export function RunningPlans({ node }: { node: ListedNode }) {
+  return plansOf(node)
+    .filter(({ ActiveUntil }) => ActiveUntil !== '')
+    .map((plan) => <PlanBanner key={plan.ID} plan={plan} name={node.Name} canEnd />);
+}
+
 export function NodeActions({ node, definition, children }: Props) {
   const { Name, Kind, Maintenance, MaintenanceUntil } = node;
   const subject = ofNode(node);
-  const plans = (silences.value ?? []).filter(
-    (each) => each.Maintenance && (each.ActiveUntil || each.Next) && covers(each, subject),
-  );
-  plans.sort((a, b) => (a.ActiveUntil ? '' : a.Next).localeCompare(b.ActiveUntil ? '' : b.Next));
+  const plans = plansOf(node);
   // The plan of a site puts that site into maintenance mode.
   const isInMode =
     Maintenance !== null &&
@@ -123,17 +135,23 @@ export function PlanButtons({ plan, canEnd = true }: { plan: Plan; canEnd?: bool
   const [{ ID, ActiveUntil, Cron }] = plan;
   if (!mayMaintain.value) return null;
   const what = plan.map((each) => subjectOfPlan(each).title).join(', ');
+  const textOf = (effect: string) => (
+    <>
+      <p>{`The maintenance of ${what} (${plan[0].Reason}) ${effect}`}</p>
+      {ActiveUntil !== '' && <AfterEnd ending={plan} />}
+    </>
+  );
   const button = (yes: string, effect: string, current?: true) => (
     <ActionButton
       work={() => endSilences(plan, current)}
       seen={plan}
-      question={() => ({ text: `The maintenance of ${what} (${plan[0].Reason}) ${effect}`, yes })}
+      question={() => ({ text: textOf(effect), yes })}
     >
       {yes}
     </ActionButton>
   );
   const offersEnd = canEnd && ActiveUntil !== '';
-  const ends = 'ends now. What still fails is notified.';
+  const ends = 'ends now.';
   return (
     <span class="plan-buttons">
       <a class="button" href={href('maintenance', ID)}>

@@ -11,7 +11,7 @@ import type { Params } from '../data/api.ts';
 import { useProblems } from '../data/lists.ts';
 import { checkHref, href, nodeHref, serviceHref } from '../route.ts';
 import { Linked } from '../status-page/linked.tsx';
-import { listText, serviceTitle } from '../text/names.ts';
+import { checkNameOf, listText, serviceTitle } from '../text/names.ts';
 import { Acknowledge, AcknowledgeGroup } from './acknowledge.tsx';
 import { Output } from './output.tsx';
 import { usePager } from './pager.tsx';
@@ -197,7 +197,7 @@ function RelatedItem({
   isAlone: boolean;
   root: ApiProblem;
 }) {
-  const { Kind, Node, ServiceName, CheckName, CheckID, Status: status } = problem;
+  const { Kind, Node, ServiceName, Status: status } = problem;
   if (Kind === 'service') {
     return (
       <li>
@@ -208,7 +208,7 @@ function RelatedItem({
     );
   }
   // The card already names the cause, so what fails behind it needs no output, which may be old.
-  const old = root.Kind === 'node' && root.Node === Node && `${CheckName || CheckID} was ${status}`;
+  const old = root.Kind === 'node' && root.Node === Node && `${checkNameOf(problem)} was ${status}`;
   if (Kind === 'node' || old || (problem.Causes.length > 0 && problem.Title !== undefined)) {
     return (
       <li>
@@ -220,7 +220,7 @@ function RelatedItem({
   return (
     <li>
       <Status status={status} short={status === 'critical'} />{' '}
-      <a href={hrefOf(problem)}>{CheckName || CheckID}</a> on{' '}
+      <a href={hrefOf(problem)}>{checkNameOf(problem)}</a> on{' '}
       <a href={nodeHref(Node)}>{problem.NodeTitle ?? Node}</a>
       <Output text={outputOf(problem)} lines={3} />
     </li>
@@ -230,12 +230,17 @@ function RelatedItem({
 function GroupNodes({ members }: { members: Params }) {
   const pager = usePager(nodesPerPage);
   const page = useProblems({ ...members, ...pager.page });
+  const ofNode = Map.groupBy(page?.Rows ?? [], ({ Problem }) => Problem.Node);
+  // A host can fail with several instances of a service, or with several checks of one instance.
+  const nameOf = (problem: ApiProblem) =>
+    (problem.NodeTitle ?? problem.Node) +
+    (ofNode.get(problem.Node)!.length > 1 ? `: ${checkNameOf(problem)}` : '');
   return (
     <>
       <ul class="names">
         {page?.Rows.map(({ Problem }) => (
           <li key={Problem.ID}>
-            <a href={hrefOf(Problem)}>{Problem.NodeTitle ?? Problem.Node}</a> <ProblemSince {...Problem} />
+            <a href={hrefOf(Problem)}>{nameOf(Problem)}</a> <ProblemSince {...Problem} />
           </li>
         ))}
       </ul>

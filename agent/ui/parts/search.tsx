@@ -48,9 +48,12 @@ interface ChoiceProps {
   readonly titles?: Readonly<Record<string, string>>;
   /** Total number of values, if `options` has only the first few. */
   readonly count?: number | undefined;
+  /** How to select one of the others. */
+  readonly advice?: string;
 }
 
-export function Choice({ name, label, none, prefix = '', options, titles = {}, count = 0 }: ChoiceProps) {
+export function Choice({ name, label, none, options, ...props }: ChoiceProps) {
+  const { prefix = '', titles = {}, count = 0, advice = 'use the search' } = props;
   // Always offer the value from the URL, even if no row has it any more, as can happen with a shared link.
   const offered = [...new Set([...options, query(name)])].filter(Boolean);
   if (offered.length === 0) return null;
@@ -68,7 +71,9 @@ export function Choice({ name, label, none, prefix = '', options, titles = {}, c
         </option>
       ))}
       {count > options.length && (
-        <option disabled>… and {count - options.length} more: use the search</option>
+        <option disabled>
+          … and {count - options.length} more: {advice}
+        </option>
       )}
     </select>
   );

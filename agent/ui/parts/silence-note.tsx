@@ -3,19 +3,13 @@ import type { ApiSilence } from '../../api/http/notify/silences-schemas.ts';
 import { countText } from '../../api/text/problems.ts';
 import { ActionButton } from '../action/action.tsx';
 import { maySilence } from '../data/rights.ts';
-import type { Silenceable } from '../data/silence-match.ts';
+import { type Silenceable, scopeOf } from '../data/silence-match.ts';
 import { silencesOf } from '../data/silences.ts';
 import { endSilences } from '../maintenance/plans.ts';
 import { href } from '../route.ts';
 import { formatTime } from '../text/time.ts';
+import { AfterEnd } from './after-end.tsx';
 import { When } from './since.tsx';
-
-export function scopeOf({ Node, Title, Service, Check, Tag, Labels }: ApiSilence): string {
-  const patterns = Object.entries({ '': Title ?? Node, service: Service, check: Check, tag: Tag, ...Labels });
-  return patterns
-    .flatMap(([name, pattern]) => (pattern === '' ? [] : `${name} ${pattern}`.trim()))
-    .join(', ');
-}
 
 export function EndSilence({
   silence,
@@ -28,7 +22,12 @@ export function EndSilence({
 }) {
   if (!maySilence.value) return null;
   const times = silence.Cron ? ', with all its later times,' : '';
-  const text = `The silence ends${times} for everything that matches “${scopeOf(silence)}”. What fails there is notified.`;
+  const text = (
+    <>
+      <p>{`The silence ends${times} for everything that matches “${scopeOf(silence)}”.`}</p>
+      {silence.ActiveUntil !== '' && <AfterEnd ending={[silence]} />}
+    </>
+  );
   return (
     <ActionButton
       work={() => endSilences([silence])}
@@ -41,8 +40,9 @@ export function EndSilence({
   );
 }
 
-export function SilenceNote({ of }: { of: Silenceable }) {
-  const [silence, ...others] = silencesOf(of);
+/** `shown` are the silences that the page names elsewhere. */
+export function SilenceNote({ of, shown = [] }: { of: Silenceable; shown?: readonly ApiSilence[] }) {
+  const [silence, ...others] = silencesOf(of).filter((each) => !shown.includes(each));
   if (silence === undefined) return null;
   return (
     <p key={silence.ID} class="banner plan">

@@ -1,5 +1,7 @@
+import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { consulServiceName } from '../../../proto/schema/constants.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
+import { withInstance } from '../../../proto/wording/instance-name.ts';
 
 /** Joins the first names of a list that has `count` names in total, such as `a, b and 7 more`. */
 export function listText(first: readonly string[], count: number): string {
@@ -14,6 +16,11 @@ export function listText(first: readonly string[], count: number): string {
  */
 export function serviceTitle(name: string): string {
   return name === consulServiceName ? 'Servers' : name;
+}
+
+/** Returns the name of a problem's check, with the instance of the service. */
+export function checkNameOf({ CheckName, CheckID, ServiceName, ServiceID }: ApiProblem): string {
+  return withInstance(CheckName || CheckID, ServiceName, ServiceID);
 }
 
 /** Returns the services of a host, without that of the servers, which the user has not defined. */
