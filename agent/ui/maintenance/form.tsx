@@ -3,8 +3,7 @@
 import { useRef } from 'preact/hooks';
 import { announcementLengthMax } from '../../../proto/schema/constants.ts';
 import type { ListedNode } from '../../../proto/schema/lists.ts';
-import { durationText, parseDuration } from '../../../proto/time/duration.ts';
-import { Calendar } from '../../../proto/time/period.ts';
+import { zoneError } from '../../../proto/time/zone-names.ts';
 import type { ApiSilence, PublishedEntries } from '../../api/http/notify/silences-schemas.ts';
 import { useForm } from '../action/form.tsx';
 import { refusal } from '../action/mistakes.ts';
@@ -14,17 +13,15 @@ import { mayEdit, mayMaintain } from '../data/rights.ts';
 import { silencesPath } from '../data/silences.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { Switch } from '../edit/field.tsx';
-import { duration, list, zoneInput } from '../edit/forms.ts';
+import { list, zoneInput } from '../edit/forms.ts';
 import { NodePicker } from '../edit/node-picker.tsx';
 import { href } from '../route.ts';
-import { browserZone, isWeekly, weeklyFrom } from '../text/plans.ts';
-import { inputTime } from '../text/time.ts';
+import { formatDateTime } from '../text/time.ts';
 import { type Plan, plansIn, savePlan, subjectOfPlan } from './plans.ts';
+import { type TimeTexts, timesOf, timeTextsOf } from './times.ts';
 
-const dayMs = 24 * 3_600_000;
 const timedWays = { now: 'Now', later: 'Later', weekly: 'Every week' };
-/** `kept` stands for the times of a stored plan that the form cannot show, such as every day. */
-type Way = keyof typeof timedWays | 'endless' | 'kept';
+type Way = TimeTexts['When'] | 'endless';
 
 const pause = {
   label: 'Pause until I resume',
@@ -52,27 +49,11 @@ interface Props {
 }
 
 function textsOf(plan: Plan | undefined) {
-  const {
-    For = '2h',
-    Cron = '',
-    Start = '',
-    Next = '',
-    Timezone,
-    Reason = '',
-    Announcement = '',
-  } = plan?.[0] ?? {};
-  const parsed = parseDuration(For);
-  const way: Way = plan === undefined ? 'now' : Cron === '' ? 'later' : isWeekly(Cron) ? 'weekly' : 'kept';
-  const isRound = parsed.ok && parsed.ms % (parsed.ms < dayMs ? 60_000 : 3_600_000) === 0;
-  const zone = Timezone || browserZone;
   return {
     What: plan?.map((each) => subjectOfPlan(each).name).join(', ') ?? '',
-    When: way,
-    Start: inputTime(Cron ? Next : Start, zone),
-    'Time zone': zone,
-    Length: isRound ? durationText(parsed.ms) : For,
-    Reason,
-    'Text for customers': Announcement,
+    ...timeTextsOf(plan?.[0]),
+    Reason: plan?.[0].Reason ?? '',
+    'Text for customers': plan?.[0].Announcement ?? '',
   };
 }
 
@@ -121,35 +102,21 @@ export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Pr
     ...(startEndless && { endless: withoutEnd?.label }),
   };
 
-  const timesOf = (before: ApiSilence | undefined) => {
-    const [For, zone] = [duration(text('Length')), repeats ? text('Time zone') : browserZone];
-    const [parsed, daysMax] = [parseDuration(For), way === 'weekly' ? 6 : 366];
-    if (!parsed.ok || parsed.ms < 1_000 || parsed.ms > daysMax * dayMs)
-      throw refusal(`Enter a length such as 30 min or 2 h, of at most ${daysMax} days.`, 'Length');
-    const { Start, Cron, End } = (way === first.When && before) || {};
-    // A plan that follows the cluster goes on doing so, unless its zone is changed.
-    const Timezone = before?.InClusterZone && zone === before.Timezone ? '' : zone;
-    // A start that was not changed keeps its seconds, and a running time goes on.
-    if (Start && (way === 'kept' || (text('Start') === first.Start && zone === first['Time zone'])))
-      return { For, Start, Cron, End, Timezone: Cron && Timezone };
-    if (!hasStart) return { For };
-    const startMs = new Calendar(zone).parse(text('Start'), 0);
-    if (startMs === null) throw refusal('Enter a date and a time.', 'Start');
-    if (way === 'later' && startMs + parsed.ms <= agentNowWallMs.value)
-      throw refusal('This time is over already.', 'Start');
-    if (before?.ActiveUntil && startMs > agentNowWallMs.value)
-      throw refusal('A later start would end the maintenance that is running. End it first.', 'Start');
-    const weekly = repeats && { Cron: weeklyFrom(text('Start')), Timezone, End };
-    return { For, Start: new Date(startMs).toISOString(), ...weekly };
+  const typedTimes = (When: TimeTexts['When']) => {
+    const texts = { When, Start: text('Start'), 'Time zone': text('Time zone'), Length: text('Length') };
+    return timesOf(texts, plan?.[0], agentNowWallMs.value);
   };
+  const shownTimes = way === 'endless' || zoneError(text('Time zone')) ? {} : typedTimes(way);
   const save = async (before: Plan | undefined) => {
     if (way === 'endless') return startEndless?.(text('Reason'), author()).then(() => onDone);
     if (announces && !mayEdit.value && names.some((name) => !list(first.What).includes(name)))
       throw refusal('Only an editor can add to announced work. Plan the rest separately.');
     const subjects = names.map((name) => ({ name, isSite: (node ?? nodes.get(name))?.Kind === 'site' }));
     const Announcement = announces ? text('Text for customers') : '';
+    const times = typedTimes(way);
+    if ('mistake' in times) throw refusal(times.mistake, times.label);
     const fields = {
-      ...timesOf(plan?.[0]),
+      ...times.fields,
       Reason: text('Reason') || 'planned work',
       By: author(),
       Announcement,
@@ -157,9 +124,14 @@ export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Pr
     await savePlan(subjects, fields, before ?? [], idOf);
     return onDone;
   };
-  const startHint = repeats
-    ? 'It repeats on that weekday, at that time.'
-    : `In your time zone, ${browserZone}.`;
+  const last = plan?.[0].End && ` The last time begins before ${formatDateTime(Date.parse(plan[0].End))}.`;
+  const startHint = repeats ? `It repeats on that weekday, at that time.${last || ''}` : '';
+  const effectNow = (untilWallMs: number) => {
+    const end = `ends on ${formatDateTime(untilWallMs)}`;
+    if (!(Date.parse(plan?.[0].ActiveUntil ?? '') > agentNowWallMs.value))
+      return `The start has passed, so the maintenance begins when you save, and ${end}.`;
+    return `The maintenance that is running ${untilWallMs > agentNowWallMs.value ? end : 'ends when you save'}.`;
+  };
   return form.view(
     <>
       {!node && (
@@ -181,14 +153,19 @@ export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Pr
         </small>
       </fieldset>
       {hasStart && form.input({ label: 'Start', hint: startHint, input: 'time', isRequired: true })}
-      {repeats &&
+      {(hasStart || repeats) &&
         form.input({
           label: 'Time zone',
-          hint: 'In which the time repeats.',
+          hint: repeats ? 'In which the time repeats.' : 'Of the start.',
           isRequired: true,
           ...zoneInput,
         })}
       {way !== 'endless' && form.input({ label: 'Length', hint: 'Such as 30 min, 2 h or 1 day.' })}
+      {'untilWallMs' in shownTimes && (
+        <p class="banner" role="status">
+          {effectNow(Number(shownTimes.untilWallMs))}
+        </p>
+      )}
       {form.input({ label: 'Reason', hint: 'For your colleagues. It is never published.', input: 'prose' })}
       {offersAnnouncement && mayEdit.value && (
         <Switch isOn={announces} onChange={(isOn) => form.set('Announce', isOn ? 'true' : '')}>

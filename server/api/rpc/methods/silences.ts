@@ -14,6 +14,7 @@ import type { Silence, SilenceDraft } from '../../../../proto/schema/rpc/silence
 import { hostSilenceLimits, silenceRpc } from '../../../../proto/schema/rpc/silences.ts';
 import { parseCron } from '../../../../proto/time/cron.ts';
 import { costOf } from '../../../leader/rate-limits.ts';
+import { startToStore } from '../../../leader/silence-start.ts';
 import { storesUnwrittenZones } from '../../../state/fsm/applied/zones.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
 import { ruleOf } from '../../../state/fsm/former-rules.ts';
@@ -50,13 +51,14 @@ export const silenceMethods = defineMethods(silenceRpc, {
         const text = `"${silence.id}" is planned maintenance: set Maintenance to change it, or remove it first`;
         throw new ExpectedError('BAD_REQUEST', text);
       }
-      const command = isMaintenance
-        ? maintenanceCommand(silence, announcement, request)
-        : ({
-            kind: 'silence.put',
-            silence: { ...silence, by: authorOf(request, silence.by).by },
-          } as const);
-      await ifSeen(request, silence.id, seen, () => write(request, silence.by, silence.match.node, command));
+      await ifSeen(request, silence.id, seen, () => {
+        const startWallMs = startToStore(fsm.state.silences.get(silence.id), silence, clock.wallMs());
+        const draft = { ...silence, startWallMs };
+        const command: SilenceCommand = isMaintenance
+          ? maintenanceCommand(draft, announcement, request)
+          : { kind: 'silence.put', silence: { ...draft, by: authorOf(request, silence.by).by } };
+        return write(request, silence.by, silence.match.node, command);
+      });
       log(request, silence.by, 'has set', silence);
       const stored = fsm.state.silences.get(silence.id);
       if (stored === undefined)

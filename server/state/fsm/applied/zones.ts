@@ -65,7 +65,11 @@ export function followersIn({ applied, silences }: Readonly<AppliedState & Silen
   };
 }
 
-const followBody = z.object({ timezone: boundedName });
+const followBody = z.object({
+  timezone: boundedName,
+  /** The ids of the silences that the move would start at once. They begin with their next time instead. */
+  postponed: z.array(boundedName).optional(),
+});
 
 export const zonesTable = defineTable({
   name: 'zones',
@@ -85,7 +89,7 @@ export const zonesTable = defineTable({
 
 function applyFollow(
   change: Change<ZonesState & AppliedState & SilencesState>,
-  { timezone }: z.infer<typeof followBody>,
+  { timezone, postponed = [] }: z.infer<typeof followBody>,
 ): ApplyResult {
   const { state, index, wallMs } = change;
   const followers = followersIn(state);
@@ -101,9 +105,10 @@ function applyFollow(
     if (run && run.timezone === undefined) setCronRun(state, row.name, rescheduled(run, wallMs));
   }
   if (silences.length === 0) return rows.length === 0 ? unchanged : {};
-  const moved = silences.map(
-    (row) => [row.id, { ...row, recurring: { ...row.recurring!, timezone } }] as const,
-  );
+  const moved = silences.map((row) => {
+    const startWallMs = postponed.includes(row.id) ? Math.floor(wallMs) + 1_000 : row.startWallMs;
+    return [row.id, { ...row, startWallMs, recurring: { ...row.recurring!, timezone } }] as const;
+  });
   state.silences = new Map([...state.silences, ...moved]);
   change.markChanged('silences');
   return {};
