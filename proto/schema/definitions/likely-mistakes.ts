@@ -64,6 +64,11 @@ function assertionMistake(assertion: HttpAssertion, method: string): Mistake | n
     const message = 'is HEAD, which gets no body for assert to look at: use GET';
     return { key: 'method', message, isRefused: true };
   }
+  const empty = assertion.statuses?.find(({ from, to }) => from > to);
+  if (empty !== undefined) {
+    const message = `has the range ${empty.from}-${empty.to}, in which no status lies: write ${empty.to}-${empty.from}`;
+    return { key: ['assert', 'status'], message, isRefused: true };
+  }
   if (bodyLacks.some(looksLikeExpression)) {
     const message = 'looks like a regular expression, but is searched for as plain text: use body_not_regex';
     return { key: ['assert', 'body_not'], message };

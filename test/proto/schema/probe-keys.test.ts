@@ -39,6 +39,8 @@ test.each<[object, RegExp | null]>([
   [{ ...http, assert: { body_not_regex: '/error/' } }, /^warning: assert.body_not_regex has slashes/],
   [{ ...http, assert: { body_regex: '/OK/i' } }, /^warning: assert.body_regex has slashes/],
   [{ ...http, assert: { body_regex: '/cart/', body_not_regex: ['/api/v1/', '\\/error\\/'] } }, null],
+  [{ ...http, assert: { status: ['401', '299-200'] } }, /^refused: assert.status .*write 200-299/],
+  [{ ...http, assert: { status: ['200-200', '200-299'] } }, null],
   [{ ...http, method: 'HEAD', assert: { body_not: 'error' } }, /^refused: method is HEAD/],
   [{ ...http, method: 'HEAD', assert: { body_not_regex: 'error' } }, /^refused: method is HEAD/],
   [{ ...http, method: 'HEAD', assert: { status: 200, header: { etag: '*' } } }, null],
