@@ -41,7 +41,6 @@ import { ConnectionBurst } from './connection-burst.ts';
 import { refuseForeignRequest } from './consul/foreign-data.ts';
 import { openApiRoutes } from './openapi/routes.ts';
 import { PipelinedRequests, stopParsing } from './pipelining.ts';
-import { RepeatedRequests } from './repeated-requests.ts';
 import { ApiRequest, decodePath, parseTarget, type RequestParts, type RequestTarget } from './request.ts';
 import { type ApiResponse, empty, type Headers, sendResponse, text } from './response.ts';
 import { type Route, type RouteContext, Router } from './route.ts';
@@ -118,7 +117,6 @@ export class RequestHandler {
   readonly #budget: ConnectionBudget;
   readonly #pipelined = new PipelinedRequests();
   readonly #queue = new PortQueue();
-  readonly #repeated = new RepeatedRequests();
   readonly #router: Router;
   readonly #uploads: Uploads;
   readonly #headers: Headers;
@@ -306,9 +304,13 @@ export class RequestHandler {
       // counts.
       if (this.burst.ended !== null && !route.streams) await this.burst.ended;
       const handle = () => route.handler(apiRequest, context);
-      // A caller without credentials must not push the answers to others out of the memory.
+      const repeats = isPublic ? context.repeats.ofSigned : context.repeats.ofClients;
+      // A route for anyone, such as the bootstrap of access control, answers with a new secret. Nobody must get
+      // that secret by guessing the key.
       const answer =
-        isPublic || route.streams ? handle : () => this.#repeated.answer(request.method!, apiRequest, handle);
+        readsBody && !route.handlesRepeats && route.access !== 'anyone'
+          ? () => repeats.answer(request.method!, apiRequest, apiRequest.body, handle)
+          : handle;
       if (!exchange.needsTurn) return await answer();
       budgeted?.hold(apiRequest.body.length);
       const turn = await this.#waitForTurn(exchange);

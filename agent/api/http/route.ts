@@ -10,6 +10,7 @@ import type { TableReader } from '../../link/reads/table-reader.ts';
 import type { CatalogReader } from './consul/blocking-query.ts';
 import type { HttpContext } from './context.ts';
 import type { EventFanOut } from './events/event-fan-out.ts';
+import type { Repeats } from './repeated-requests.ts';
 import type { ApiRequest } from './request.ts';
 import type { ApiResponse } from './response.ts';
 
@@ -21,6 +22,7 @@ export interface RouteContext extends HttpContext {
   readonly catalog: CatalogReader;
   readonly readers: { readonly kv: TableReader<'kv'>; readonly session: TableReader<'session'> };
   readonly keyWrites: KeyWrites;
+  readonly repeats: Repeats;
   /** Returns the event feed that all subscribers with this token share. */
   fanOutOf(token: string | undefined): EventFanOut;
   /** Sends RPC calls with this agent's own rights. `rpc` uses the rights of the API client. */
@@ -35,8 +37,13 @@ export type Handler<Body = never> = (
 export interface Route<Body = unknown> {
   readonly access: RouteAccess;
   readonly handler: Handler<Body>;
-  /** If true, the handler reads the body itself from `ApiRequest.stream`, and no size limit applies. */
+  /**
+   * If true, the handler reads the body itself from `ApiRequest.stream`, and no size limit applies. A handler
+   * that changes something must then also handle `Idempotency-Key`, for example with `RouteContext.repeats`.
+   */
   readonly streams?: boolean;
+  /** If true, the handler passes `Idempotency-Key` to the servers, so the agent need not remember it. */
+  readonly handlesRepeats?: boolean;
   /** Maximum size of the request body. A larger body is refused with status 413. Default: 1 MiB. */
   readonly bodyBytesMax?: number;
   /** If true, a request with a large body waits in a queue before its body is read. See `uploads.ts`. */

@@ -21,6 +21,7 @@ import type { HttpContext } from './context.ts';
 import { fanOutsByToken } from './events/event-fan-out.ts';
 import { acceptWebSockets } from './events/event-websocket.ts';
 import type { HttpsOptions } from './https.ts';
+import { repeatsOf } from './repeated-requests.ts';
 import { headersMax, RequestHandler, type Restrictions } from './request-handler.ts';
 import { rejectRequest } from './response.ts';
 
@@ -71,6 +72,7 @@ export async function startHttp(
     catalog: new CatalogReader(httpContext),
     readers: { kv: new TableReader('kv', httpContext), session: new TableReader('session', httpContext) },
     keyWrites: new KeyWrites(clock),
+    repeats: repeatsOf(httpContext),
     fanOutOf: fanOutsByToken(rpc, clock),
     agentRpc: rpc,
   };

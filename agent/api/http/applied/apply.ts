@@ -124,8 +124,8 @@ export const applyRoutes = defineRoutes(schemas, {
   },
 });
 
-async function readDefinitions(request: ApiRequest): Promise<unknown> {
-  return decodeJsonBody(await readBody(request.stream as IncomingMessage, bodyBytesMax), bodyValuesMax);
+async function readSource(request: ApiRequest): Promise<Buffer> {
+  return readBody(request.stream as IncomingMessage, bodyBytesMax);
 }
 
 async function sourcesOf(body: ApiDefinitions, { rpc }: Pick<RouteContext, 'rpc'>) {
@@ -147,7 +147,7 @@ async function test(
   context: RouteContext,
 ): Promise<ApiResponse<ApiTargetTest | ApiChangesTest>> {
   requireEditing(request.access);
-  const body = await readDefinitions(request);
+  const body: unknown = decodeJsonBody(await readSource(request), bodyValuesMax);
   if (definitionKinds.some((kind) => kind in Object(body)))
     return json(
       await testChanges(await sourcesOf((await schemas()).parseDefinitions(body), context), request, context),
@@ -170,7 +170,7 @@ async function test(
 
 async function apply(
   request: ApiRequest,
-  { rpc, config }: RouteContext,
+  context: RouteContext,
   isForPage: boolean,
 ): Promise<ApiResponse<ApiApplyResult>> {
   const { access } = request;
@@ -179,12 +179,23 @@ async function apply(
   // The servers tell a viewer which right these definitions need.
   else if (!access.readsAll) requireEditing(access);
   const { parseDefinitions } = await schemas();
-  const body = await readDefinitions(request)
-    .then(parseDefinitions)
+  const { source, body } = await readSource(request)
+    .then((source) => ({ source, body: parseDefinitions(decodeJsonBody(source, bodyValuesMax)) }))
     .catch((error: unknown) => {
       if (!request.flag('dry-run')) requireEditing(access);
       throw error;
     });
+  return context.repeats.ofClients.answer('PUT', request, source, () =>
+    store(body, request, context, isForPage),
+  );
+}
+
+async function store(
+  body: ApiDefinitions,
+  request: ApiRequest,
+  { rpc, config }: RouteContext,
+  isForPage: boolean,
+): Promise<ApiResponse<ApiApplyResult>> {
   const definitions = await sourcesOf(body, { rpc });
   const [prune, dryRun] = [request.flag('prune'), request.flag('dry-run')];
   const hasNoList = definitionKinds.every((kind) => body[kind] === undefined);

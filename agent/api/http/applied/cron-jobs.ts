@@ -157,7 +157,7 @@ function jobNameOf(names: readonly string[]): string | undefined {
 /** Passes a report to the leader. `last` is the part of the path after the secret or the name. */
 async function submit(
   request: ApiRequest,
-  { cronReports, secrets }: RouteContext,
+  { cronReports, repeats, secrets }: RouteContext,
   last: string,
   report: Omit<CronReport, 'signal' | 'body' | 'runId'>,
 ): Promise<ApiResponse> {
@@ -171,13 +171,16 @@ async function submit(
   const redact = redactor([report.secret, report.token ?? '', ...secrets()]);
   const body = await endOf(request.stream!, request.query.get('msg') ?? '', redact);
   const timezone = request.header('x-rollcall-timezone').slice(0, 64);
-  const outcome = await cronReports.submit(
-    { ...report, signal, body, runId, ...(timezone && { timezone }) },
-    delayMs,
-  );
-  return outcome === 'recorded'
-    ? text(200, 'OK')
-    : text(202, 'Accepted: this agent keeps the report until the leader takes it');
+  // All methods report the same.
+  return repeats.ofSigned.answer('POST', request, body, async () => {
+    const outcome = await cronReports.submit(
+      { ...report, signal, body, runId, ...(timezone && { timezone }) },
+      delayMs,
+    );
+    return outcome === 'recorded'
+      ? text(200, 'OK')
+      : text(202, 'Accepted: this agent keeps the report until the leader takes it');
+  });
 }
 
 /**

@@ -28,6 +28,7 @@ export const registerRoutes = defineRoutes(schemas, {
     body: 'registerInput',
     answer: 'boolean',
     handler: (request, context) => write(request, context, 'parseRegister'),
+    handlesRepeats: true,
   },
   'PUT /v1/catalog/deregister': {
     summary: 'Deregisters a node, or one of its services or checks.',
@@ -37,6 +38,7 @@ export const registerRoutes = defineRoutes(schemas, {
     body: 'deregisterInput',
     answer: 'boolean',
     handler: (request, context) => write(request, context, 'parseDeregister'),
+    handlesRepeats: true,
   },
 });
 
