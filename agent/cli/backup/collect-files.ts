@@ -6,7 +6,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, isAbsolute, join, normalize } from 'node:path';
 import { isRecord } from '../../../proto/encoding/type-guards.ts';
 import { messageOf } from '../../../proto/errors.ts';
-import type { Backup, SavedFile } from '../../../proto/runtime/store/backup-file.ts';
+import { type Backup, type SavedFile, savedFilesBytesMax } from '../../../proto/runtime/store/backup-file.ts';
 import { defaultAppliedPolicy, refusalOf } from '../../../proto/schema/applied-rights.ts';
 import { destinationRights, type NotifyDestination } from '../../../proto/schema/notify/applied.ts';
 import type { NotifySettings } from '../../../proto/schema/notify/settings.ts';
@@ -24,7 +24,6 @@ import { certificateKey, scriptName, type Use, usesOfNotify, usesOfWatches } fro
 import { findSubscribers } from './subscribers.ts';
 
 const fileBytesMax = 16 * 1024 * 1024;
-const totalBytesMax = 128 * 1024 * 1024;
 /** Files in these folders come from packages, which the operator installs on a new host. */
 const packagedPath = /^\/(usr\/)?(s?bin|lib\w*|share)\//;
 
@@ -108,7 +107,7 @@ export async function collectFiles(
   const add = async (path: string): Promise<void> => {
     if (path === '/' || files.has(path)) return;
     const facts = await stat(path);
-    if (!facts.isDirectory() && facts.size > Math.min(fileBytesMax, totalBytesMax - totalBytes)) {
+    if (!facts.isDirectory() && facts.size > Math.min(fileBytesMax, savedFilesBytesMax - totalBytes)) {
       beyondLimits.push(`${path}: a backup holds 16 MiB for one file, and 128 MiB for all`);
       return;
     }

@@ -12,20 +12,33 @@
 
 import { isAbsolute, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { constants, createGunzip, gunzip, gzip } from 'node:zlib';
-import { packTar, unpackTar } from 'modern-tar';
+import { constants, createGunzip, gzip } from 'node:zlib';
+import { packTar, type TarHeader } from 'modern-tar';
 import * as z from 'zod';
+import { countJson } from '../../encoding/count-values.ts';
 import { isRecord } from '../../encoding/type-guards.ts';
 import { ExpectedError, messageOf } from '../../errors.ts';
 import { tryParseJson } from '../../parse/try-parse-json.ts';
+import { parseUntrusted } from '../../schema/parse-untrusted.ts';
 import { earlyFormatAdvice } from '../../version.ts';
+import { tarFiles } from './tar-files.ts';
 
 /** Version of the backup file. Increase it when an older rollcall would misread a newer file. */
 export const backupFormat = 5;
 /** The format of old backups, which have no events. They are still read. */
 export const formatWithoutEvents = 4;
-/** Limit for a decompressed backup, which is held in memory: a snapshot of 1 GiB, the events and the files. */
-const backupBytesMax = 1.25 * 1024 ** 3;
+/** Limit for the snapshot, of up to 1 GiB, and the events. A backup is held in memory. */
+const compressedBytesMax = 1.25 * 1024 ** 3;
+/** Compressed data can shrink again if it is very repetitive. But then it is small, at most this size. */
+const repetitiveBytesMax = 32 * 1024 * 1024;
+/** Limit for all saved files of the server together. */
+export const savedFilesBytesMax = 128 * 1024 * 1024;
+/** The manifest of 30,000 members with the longest names has half of these bytes and values. */
+const manifestBytesMax = 16 * 1024 * 1024;
+const manifestValuesMax = 420_000;
+/** An archive may have this many files more than it would have room for without compression. */
+const compressibleEntriesMax = 10_000;
+const headerBytes = 512;
 
 /** Each chunk of zlib costs a turn of the event loop. */
 const chunkBytes = 1024 * 1024;
@@ -136,7 +149,6 @@ export async function packBackup({
  * format of another version.
  */
 export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
-  // Another file is refused before it is decompressed, which could take a gigabyte of memory.
   const start = await startOf(bytes);
   if (!start.includes(`${manifestName}\0`)) {
     if (start.includes('meta.json\0')) return null;
@@ -144,7 +156,9 @@ export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
   }
   const [first, second, ...rest] = await entriesOf(bytes);
   if (first?.header.name !== manifestName || second?.header.name !== snapshotName) throw notBackup();
-  const json = tryParseJson(first.data ?? new Uint8Array(0));
+  if (countJson(first.data, manifestValuesMax) > manifestValuesMax)
+    throw damaged(`${manifestName} has too many values`);
+  const json = tryParseJson(first.data);
   if (
     isRecord(json) &&
     typeof json.format === 'number' &&
@@ -155,10 +169,10 @@ export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
     const text = `the backup has format ${json.format}, and this program knows format ${backupFormat}: ${advice}`;
     throw new ExpectedError('BAD_REQUEST', text);
   }
-  const { data: manifest, error } = backupManifest.safeParse(json);
+  const { data: manifest, error } = parseUntrusted(backupManifest, json, { abortEarly: true });
   if (error !== undefined) throw damaged(`${manifestName}: ${z.prettifyError(error)}`);
-  const events = rest[0]?.header.name === eventsName && { events: rest.shift()!.data ?? new Uint8Array(0) };
-  const files = rest.map(({ header, data = new Uint8Array(0) }): SavedFile => {
+  const events = rest[0]?.header.name === eventsName && { events: rest.shift()!.data };
+  const files = rest.map(({ header, data }): SavedFile => {
     const path = header.name.slice(filesFolder.length).replace(/\/$/, '');
     if (!header.name.startsWith(`${filesFolder}/`) || !absolutePath.safeParse(path).success)
       throw damaged(`unexpected file ${JSON.stringify(header.name)}`);
@@ -168,7 +182,7 @@ export async function unpackBackup(bytes: Uint8Array): Promise<Backup | null> {
     return { path, content: header.type === 'directory' ? null : data, mode: mode & 0o777, user, group };
   });
   const { format: _, ...fields } = manifest;
-  return { ...fields, snapshot: second.data ?? new Uint8Array(0), ...events, files };
+  return { ...fields, snapshot: second.data, ...events, files };
 }
 
 /** Decompresses only the start of the file. */
@@ -182,13 +196,46 @@ async function startOf(bytes: Uint8Array): Promise<Buffer> {
   }
 }
 
-async function entriesOf(bytes: Uint8Array) {
+interface Entry {
+  readonly header: TarHeader;
+  readonly data: Uint8Array;
+}
+
+/** Refuses a file by the size in its header, so that a small archive cannot take much memory or time. */
+async function entriesOf(bytes: Uint8Array): Promise<Entry[]> {
+  // The snapshot and the events are compressed already, so gzip cannot have made them much smaller.
+  const compressed = { bytes: Math.min(compressedBytesMax, 2 * bytes.length + repetitiveBytesMax) };
+  const room = new Map([
+    [manifestName, { bytes: manifestBytesMax }],
+    [snapshotName, compressed],
+    [eventsName, compressed],
+  ]);
+  const forFiles = { bytes: savedFilesBytesMax };
+  const entriesMax = compressibleEntriesMax + bytes.length / headerBytes;
+  const entries: Entry[] = [];
   try {
-    const tar = await promisify(gunzip)(bytes, { maxOutputLength: backupBytesMax, chunkSize: chunkBytes });
-    return await unpackTar(tar, { strict: true });
+    for await (const { header, body } of tarFiles(createGunzip({ chunkSize: chunkBytes }).end(bytes))) {
+      const left = room.get(header.name) ?? forFiles;
+      left.bytes -= header.size;
+      if (left.bytes < 0) throw new Error(`${JSON.stringify(header.name)} is too large`);
+      if (entries.length >= entriesMax) throw new Error('it has too many files');
+      entries.push({ header, data: await contentOf(body, header.size) });
+    }
+    return entries;
   } catch (error) {
     throw damaged(messageOf(error));
   }
+}
+
+/** Collecting the chunks and joining them would take twice the memory. */
+async function contentOf(body: AsyncIterable<Uint8Array>, size: number): Promise<Uint8Array> {
+  const content = new Uint8Array(size);
+  let at = 0;
+  for await (const chunk of body) {
+    content.set(chunk, at);
+    at += chunk.length;
+  }
+  return content;
 }
 
 function notBackup(): ExpectedError {

@@ -13,11 +13,12 @@ import { pipeline, type Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { ReadableStream } from 'node:stream/web';
 import { constants, createGunzip, createGzip } from 'node:zlib';
-import { createTarDecoder, createTarPacker, type ParsedTarEntry } from 'modern-tar';
+import { createTarPacker, type ParsedTarEntry } from 'modern-tar';
 import { ExpectedError, isExpected, messageOf } from '../../errors.ts';
 import type { SnapshotMeta } from '../../raft/raft.ts';
 import { type SnapshotHeader, SnapshotReader, type SnapshotSource } from './snapshot-file.ts';
 import { plainSizeOf } from './snapshot-piece.ts';
+import { tarFiles } from './tar-files.ts';
 
 /**
  * Default limit for a decompressed archive: 1 GiB. In the servers' memory the state takes several times that.
@@ -63,11 +64,9 @@ export async function readArchive(
   bytesMax: number = archiveBytesMax,
 ): Promise<void> {
   const gunzip = pipeline(bytes, createGunzip({ chunkSize: chunkBytes }), () => {});
-  const files = ReadableStream.from(limitSize(gunzip, bytesMax)).pipeThrough(
-    createTarDecoder({ strict: true }),
-  );
+  const files = tarFiles(limitSize(gunzip, bytesMax));
   try {
-    await readFiles(files[Symbol.asyncIterator](), handler, bytesMax);
+    await readFiles(files, handler, bytesMax);
   } catch (error) {
     if (isExpected(error)) throw error;
     const { code } = error as { code?: unknown };
