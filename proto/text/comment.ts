@@ -1,5 +1,6 @@
 /** What a person writes into the event log: a note, or the comment of an acknowledgement. */
 import { ExpectedError } from '../errors.ts';
+import { fitsCharacters } from './characters.ts';
 import { replaceControlChars } from './control-chars.ts';
 
 export const commentLengthMax = 500;
@@ -10,6 +11,6 @@ export function commentOf(text: string, field: string): string {
     .replace(/\p{Surrogate}/gu, '\ufffd')
     .replace(/ +/g, ' ')
     .trim();
-  if (line.length <= commentLengthMax) return line;
+  if (fitsCharacters(line, commentLengthMax)) return line;
   throw new ExpectedError('BAD_REQUEST', `The ${field} is longer than ${commentLengthMax} characters`);
 }

@@ -5,6 +5,11 @@
  */
 const controlChars = /[\p{Cc}\p{Bidi_Control}\u2028\u2029\u206a-\u206f]/gu;
 
+/** Removes the bidirectional controls, such as U+202E, which reverses the text after it. */
+export function withoutBidiControls(text: string): string {
+  return text.replace(/\p{Bidi_Control}/gu, '');
+}
+
 /** Replaces every control character, also tabs and line breaks, with what `replacement` returns for it. */
 export function replaceControlChars(text: string, replacement: (character: string) => string): string {
   return text.replace(controlChars, replacement);

@@ -5,6 +5,7 @@ import type { JsonOf } from '../../../../proto/schema/api/operation.ts';
 import { announcementLengthMax } from '../../../../proto/schema/constants.ts';
 import { duration } from '../../../../proto/schema/definitions/duration.ts';
 import { silenceMsMax } from '../../../../proto/schema/rpc/silences.ts';
+import { fitsCharacters } from '../../../../proto/text/characters.ts';
 
 export const silenceBody = z.strictObject({
   node: optionalText,
@@ -15,7 +16,7 @@ export const silenceBody = z.strictObject({
     .describe('With `Node` or `Site` alone: the time also counts as maintenance. DNS stays as it is.'),
   announcement: optionalText
     .refine(
-      (text) => text.length <= announcementLengthMax,
+      (text) => fitsCharacters(text, announcementLengthMax),
       `must have at most ${announcementLengthMax} characters`,
     )
     .refine((text) => !/[^\P{Cc}\n]/u.test(text), 'must have no control characters')

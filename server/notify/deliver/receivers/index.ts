@@ -2,7 +2,8 @@
 
 import { messageOf } from '../../../../proto/errors.ts';
 import type { ReceiverConfig, ReceiverType } from '../../../../proto/schema/notify/receivers.ts';
-import type { DeliveryResult, Receiver } from '../../notification.ts';
+import { withoutBidiControls } from '../../../../proto/text/control-chars.ts';
+import type { DeliveryResult, Notification, Receiver } from '../../notification.ts';
 import { placesOf, withoutPlaces } from '../places.ts';
 import { alertmanager } from './alertmanager.ts';
 import { apprise } from './apprise.ts';
@@ -49,12 +50,20 @@ export function makeReceiver(config: ReceiverConfig, host: ReceiverHost): Receiv
       try {
         const { informedPlaces } = notification;
         const rest = informedPlaces ? make(withoutPlaces(config, informedPlaces), context) : receiver;
-        return redacted(await rest.send(notification, signal), context);
+        return redacted(await rest.send(inReadingOrder(notification), signal), context);
       } catch (error) {
         return redacted({ kind: 'retry', reason: messageOf(error) }, context);
       }
     },
   };
+}
+
+/**
+ * Removes the characters that reverse text from every field, because a host could otherwise make one name look
+ * like another. Programs and paging services show these fields to people too.
+ */
+function inReadingOrder(notification: Notification): Notification {
+  return JSON.parse(withoutBidiControls(JSON.stringify(notification)));
 }
 
 function redacted(result: DeliveryResult, { redact }: ReceiverContext): DeliveryResult {

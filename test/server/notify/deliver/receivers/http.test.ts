@@ -230,3 +230,21 @@ test('a problem of a whole service names the service, and is no failed node', as
     { Alerts: [{ ServiceName: 'shop' }] },
   ]);
 });
+
+test.each([
+  { type: 'webhook' },
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: a template of a receiver
+  { type: 'webhook', body: '{"text": "${name} ${output} ${labels.team}"}' },
+  { type: 'slack' },
+  { type: 'teams' },
+  { type: 'pagerduty', routing_key: 'k'.repeat(32) },
+  { type: 'alertmanager' },
+] as const)('characters that reverse text do not reach %o, but Hebrew does', async (config) => {
+  const { url, requests } = await server();
+  const name = 'שלום\u202e \u2067gpj\u2069.exe';
+  const alerts = [{ ...alert, check: name, name, output: name, labels: { team: name } }];
+  await send({ ...config, url, urls: [url] }, { ...firing, title: name, text: name, alerts });
+  const sent = JSON.stringify(JSON.parse(requests.at(-1)!.text));
+  expect(sent).toContain('שלום gpj');
+  expect(sent).not.toMatch(/\p{Bidi_Control}/u);
+});
