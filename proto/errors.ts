@@ -97,7 +97,27 @@ export function retryAfterMsOf({ data }: ExpectedError): number | null {
   return typeof ms === 'number' ? ms : null;
 }
 
-/** Message of any thrown value. */
+/** The number of EDQUOT on Linux and on macOS. Node.js has no name for it, and says "Unknown system error". */
+const quotaErrnos: readonly unknown[] = [-122, -69];
+
+/** Returns the code of an error of the operating system, such as `ENOSPC`, or ''. */
+export function systemCodeOf(error: unknown): string {
+  const { code, errno } = Object(error);
+  if (quotaErrnos.includes(errno)) return 'EDQUOT';
+  return typeof code === 'string' ? code : '';
+}
+
+/** Says so if a write has failed for lack of space. Returns undefined for other errors. */
+export function fullDiskText(error: unknown): string | undefined {
+  const code = systemCodeOf(error);
+  if (code === 'EDQUOT') return 'the disk quota is used up';
+  // Linux also reports its limit of file watchers as ENOSPC.
+  return code === 'ENOSPC' && Object(error).syscall !== 'watch' ? 'the disk is full' : undefined;
+}
+
+/** Message of any thrown value. A full disk is named as such, whichever call has noticed it. */
 export function messageOf(error: unknown): string {
+  const fullDisk = fullDiskText(error);
+  if (fullDisk !== undefined) return fullDisk;
   return error instanceof Error ? error.message : String(error);
 }

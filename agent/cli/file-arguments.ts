@@ -1,7 +1,6 @@
 /** Rules for the arguments and options that name a file or folder, such as `<file>` and `--config <path>`. */
 import { lstat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { messageOf } from '../../proto/errors.ts';
 import { Exit, exitUsage } from './terminal.ts';
 
 const pathPlaceholder = /[<[](file|path|folder|directory)\b/;
@@ -41,11 +40,4 @@ export function refuseDashAsPath(command: Command): Command {
 export async function requireReplaceable(path: string): Promise<void> {
   if ((await lstat(path).catch(() => null))?.isFile() === false)
     throw new Exit(exitUsage, `${path} is a folder, a link or a device: name a regular file`);
-}
-
-/** Says why a file could not be written. The text of the error does not always name a full disk. */
-export function writeProblem(error: unknown): string {
-  const { code } = error as NodeJS.ErrnoException;
-  if (code === 'ENOSPC') return 'the disk is full';
-  return code === 'EDQUOT' ? 'the disk quota is used up' : messageOf(error);
 }

@@ -1,7 +1,7 @@
 /** Parses `rollcall COMMAND …` and loads only the file of that command, so that short commands start fast. */
 
 import { Command, CommanderError } from 'commander';
-import { isExpected } from '../../proto/errors.ts';
+import { fullDiskText, isExpected } from '../../proto/errors.ts';
 import { programVersion } from '../../proto/version.ts';
 import { plainMessage } from '../../proto/wording/plain-words.ts';
 import type { CommandModule } from './common-options.ts';
@@ -261,6 +261,6 @@ async function exitCodeOf(error: unknown, io: Io): Promise<number> {
   }
   // An unexpected error is a bug, so print its stack trace for the bug report.
   const trace = error instanceof Error ? (error.stack ?? error.message) : String(error);
-  await io.printError(`rollcall: ${isExpected(error) ? error.message : trace}\n`);
+  await io.printError(`rollcall: ${isExpected(error) ? error.message : (fullDiskText(error) ?? trace)}\n`);
   return exitFailed;
 }

@@ -1,5 +1,6 @@
 /** Input and output of the commands, and their exit codes. */
-import { fstatSync } from 'node:fs';
+import { fstatSync, writeFileSync } from 'node:fs';
+import { messageOf } from '../../proto/errors.ts';
 import { replaceControlChars } from '../../proto/text/control-chars.ts';
 import { printable } from './output/own-sequences.ts';
 import { ProgressLine, type ProgressText, withoutProgress } from './output/progress.ts';
@@ -15,8 +16,8 @@ export interface Io {
   /** An AbortSignal that cancels the HTTP requests of the command. */
   readonly signal?: AbortSignal;
   /**
-   * Writes to standard output and resolves when the text is written. Rejects with `OutputClosedError`. See
-   * `withPrintableOutput`.
+   * Writes to standard output and resolves when the text is written. Rejects with `OutputClosedError`, or
+   * with `Exit` if the output is a file that cannot be written. See `withPrintableOutput`.
    */
   print(text: string | Buffer): Promise<void>;
   /** Writes to standard error. */
@@ -88,6 +89,7 @@ export function processIo(ownAddress?: string): Io {
     return write(stream, text);
   };
   const output = fstatSync(process.stdout.fd);
+  const hasReader = process.stdout.isTTY || output.isFIFO() || output.isSocket();
   return {
     progress: hasProgress ? (text, work) => line.during(text, work) : withoutProgress,
     env: process.env,
@@ -98,7 +100,7 @@ export function processIo(ownAddress?: string): Io {
     get display() {
       return displayOf(process.stdout);
     },
-    print: (text) => print(process.stdout, text),
+    print: (text) => (hasReader ? print(process.stdout, text) : printToFile(text)),
     printError: (text) => print(process.stderr, text).catch(() => {}),
     stopSignal,
   };
@@ -127,6 +129,15 @@ function write(stream: NodeJS.WriteStream, text: string | Buffer): Promise<void>
   return new Promise((resolve, reject) => {
     stream.write(text, (error) => (error ? reject(new OutputClosedError(error.message)) : resolve()));
   });
+}
+
+/** `process.stdout` would report no error if a full disk has taken only a part of the text. */
+async function printToFile(text: string | Buffer): Promise<void> {
+  try {
+    writeFileSync(process.stdout.fd, text);
+  } catch (error) {
+    throw new Exit(exitFailed, `the output is incomplete: ${messageOf(error)}`);
+  }
 }
 
 /**

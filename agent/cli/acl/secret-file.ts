@@ -23,12 +23,21 @@ export async function createWithSecretFile(path: string, create: () => Promise<T
   });
   try {
     const token = await create();
-    await file.writeFile(`${token.SecretID}\n`);
-    await file.sync();
+    await save(file, token);
     return token;
   } catch (error) {
     await rm(path, { force: true });
     throw error;
+  }
+}
+
+async function save(file: FileHandle, { AccessorID, SecretID }: Token): Promise<void> {
+  try {
+    await file.writeFile(`${SecretID}\n`);
+    await file.sync();
+  } catch (error) {
+    const advice = `The token ${AccessorID} was created, but its secret is not saved: delete that token, and repeat the command`;
+    throw new Exit(exitFailed, `--secret-file: ${messageOf(error)}. ${advice}`);
   }
 }
 

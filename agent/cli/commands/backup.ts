@@ -31,7 +31,7 @@ import { apiOf, collect, printJson, type SharedOptions, withAgent } from '../com
 import { HostFiles, isInside } from '../enrollment/host-files.ts';
 import { findEnrolledConfig } from '../enrollment/local-tokens.ts';
 import { defaultConfigDir } from '../enrollment/own-address.ts';
-import { requireReplaceable, writeProblem } from '../file-arguments.ts';
+import { requireReplaceable } from '../file-arguments.ts';
 import type { Api } from '../http-api.ts';
 import { writeAll } from '../output/write-all.ts';
 import { Exit, exitFailed, exitUsage, type Io, isTerminal } from '../terminal.ts';
@@ -206,7 +206,7 @@ function readKeys(host: HostFiles): Promise<Pick<Backup, 'ca' | 'caKey' | 'gossi
 async function writeBackup(file: string, bytes: Uint8Array): Promise<void> {
   if (file === '-') {
     return writeAll(process.stdout.fd, bytes).catch((error: unknown) => {
-      throw new Exit(exitFailed, `the backup on standard output is incomplete: ${writeProblem(error)}`);
+      throw new Exit(exitFailed, `the backup on standard output is incomplete: ${messageOf(error)}`);
     });
   }
   const disk = new RealDisk();
@@ -214,6 +214,6 @@ async function writeBackup(file: string, bytes: Uint8Array): Promise<void> {
     await writeFileAtomically(disk, file, bytes, { mode: 0o600 });
   } catch (error) {
     await disk.remove(`${file}.tmp`).catch(() => {});
-    throw new Exit(exitFailed, `cannot write ${file}: ${writeProblem(error)}`);
+    throw new Exit(exitFailed, `cannot write ${file}: ${messageOf(error)}`);
   }
 }

@@ -25,7 +25,7 @@ import {
   summarize,
 } from '../backup/saved-snapshot.ts';
 import { apiOf, printJson, type SharedOptions, withAgent, withFormat } from '../common-options.ts';
-import { requireReplaceable, writeProblem } from '../file-arguments.ts';
+import { requireReplaceable } from '../file-arguments.ts';
 import { printTable } from '../output/table.ts';
 import { Exit, exitFailed, type Io } from '../terminal.ts';
 
@@ -74,7 +74,7 @@ async function save(file: string, options: SharedOptions & { stale?: boolean }, 
     await show(facts, options, io);
   } catch (error) {
     await rm(partial, { force: true });
-    throw error instanceof Exit ? error : new Exit(exitFailed, `${file}: ${writeProblem(error)}`);
+    throw error instanceof Exit ? error : new Exit(exitFailed, `${file}: ${messageOf(error)}`);
   }
 }
 

@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { fullDiskText } from '../../../proto/errors.ts';
 import { RealDisk } from '../../../proto/runtime/disk/disk.ts';
 import { diskOperations, hangSeconds } from '../../../proto/runtime/disk/disk-operations.ts';
 import { hasLinuxProc } from '../../../proto/runtime/linux.ts';
@@ -36,7 +37,7 @@ export async function examineDisk({ dataDir, server }: AgentConfig): Promise<rea
     return [critical(text, 'Check the disk or the file server (dmesg).')];
   }
   const folder = await existingFolder(dataDir);
-  const flushMs = await medianFlushMs(folder).catch(codeOf);
+  const flushMs = await medianFlushMs(folder).catch((error: unknown) => fullDiskText(error) ?? codeOf(error));
   if (typeof flushMs === 'string')
     return [critical(`A test write in ${folder} failed (${flushMs}).`, 'Check free space and permissions.')];
   const space = await new RealDisk().space(folder);

@@ -136,7 +136,7 @@ class RealFile implements DiskFile {
     if (bytesWritten === bytes.length) return;
     // Treat a short write as a full disk. The rest is not written, because the caller may already have moved
     // on to another position.
-    const text = `${this.#path}: wrote ${bytesWritten} of ${bytes.length} bytes`;
+    const text = `${this.#path}: the disk is full: wrote ${bytesWritten} of ${bytes.length} bytes`;
     throw Object.assign(new Error(text), { code: 'ENOSPC' });
   }
 

@@ -3,6 +3,7 @@
  * kept in memory. Every ten seconds this class tries to write them to the real disk, and switches back once
  * that succeeds. A restart before then loses the changes.
  */
+import { fullDiskText, systemCodeOf } from '../../errors.ts';
 import type { Clock, Disk, DiskFile, OpenOptions } from '../host.ts';
 import { writeFileAtomically } from '../store/atomic-file.ts';
 import { MemoryDisk } from './memory-disk.ts';
@@ -10,15 +11,13 @@ import { MemoryDisk } from './memory-disk.ts';
 const retryMs = 10_000;
 
 const reasons: Readonly<Record<string, string>> = {
-  ENOSPC: 'the disk is full',
-  EDQUOT: 'the disk quota is used up',
   EROFS: 'the file system is mounted read-only',
   EIO: 'the device reports an error',
 };
 
 /** Why the disk cannot be written to; undefined for errors that are not a problem of the disk. */
 function unwritableReason(error: unknown): string | undefined {
-  return reasons[String((error as { code?: unknown } | null)?.code)];
+  return fullDiskText(error) ?? reasons[systemCodeOf(error)];
 }
 
 export class FallbackDisk implements Disk {

@@ -1,5 +1,5 @@
 /** Errors of the disk, with advice for the operator. */
-import { type ErrorCode, ExpectedError, messageOf } from '../../errors.ts';
+import { type ErrorCode, ExpectedError, messageOf, systemCodeOf } from '../../errors.ts';
 
 /** Describes damage in a log: records that had been written durably and cannot be read any more. */
 export interface LogCorruption {
@@ -25,8 +25,7 @@ const advice: Readonly<Record<string, string>> = {
 };
 
 export function diskErrorAdvice(error: unknown): string {
-  const code = (error as { code?: unknown } | null)?.code;
-  return (typeof code === 'string' ? advice[code] : undefined) ?? messageOf(error);
+  return advice[systemCodeOf(error)] ?? messageOf(error);
 }
 
 /**

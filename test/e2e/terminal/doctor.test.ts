@@ -222,7 +222,7 @@ describeWithPeers('doctor', ['ip', 'nsenter', 'prlimit', 'faketime', 'strace'], 
         /^warning disk: Only 2 MiB/,
       );
       await host.shell(`head -c 2M /dev/zero >${disk}/filler`);
-      await expectFindings(host, { flags }, /^critical disk: .*ENOSPC/);
+      await expectFindings(host, { flags }, /^critical disk: .*the disk is full/);
     });
 
     test('wrong permissions and certificates are reported', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ExpectedError } from '../../../../proto/errors.ts';
+import { ExpectedError, messageOf } from '../../../../proto/errors.ts';
 import {
   damaged,
   diskErrorAdvice,
@@ -17,6 +17,17 @@ test('a disk error has the path, the reason and advice', () => {
   expect(damaged({ file: '/f', byte: 9, reason: 'unreadable', from: 3, to: 5 }, 'events').message).toBe(
     '/f: unreadable; events 3 to 5 are lost on this disk',
   );
+});
+
+test.each([
+  [{ code: 'ENOSPC', syscall: 'write' }, 'the disk is full'],
+  [{ code: 'Unknown system error -122', errno: -122 }, 'the disk quota is used up'],
+  [{ code: 'ENOSPC', syscall: 'watch' }, 'own text'],
+  [{ code: 'EACCES', errno: -13 }, 'own text'],
+])('the error %o of Node.js is worded as "%s"', (fields, text) => {
+  const error = Object.assign(new Error('own text'), fields);
+  expect(messageOf(error)).toBe(text);
+  if (text !== 'own text') expect(diskErrorAdvice(error)).toContain(`${text}: `);
 });
 
 test('an unknown error keeps its own message', () => {
