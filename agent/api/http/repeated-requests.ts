@@ -13,13 +13,11 @@ type Answer = ApiResponse<unknown>;
 /** What a change has led to. */
 type Outcome = Answer | 'unknown';
 
-export const repeatLimits = {
-  keptMs: 5 * 60_000,
-  /** For all answers together. Beyond it, the oldest are forgotten. */
-  bytesMax: 64 * 1024 * 1024,
-  /** For one answer, so that a large one cannot push out all others. */
-  answerBytesMax: 16 * 1024 * 1024,
-} as const;
+const keptMs = 5 * 60_000;
+/** For all answers together. Beyond it, the oldest are forgotten. */
+const bytesMax = 64 * 1024 * 1024;
+/** For one answer, so that a large one cannot push out all others. */
+const answerBytesMax = 16 * 1024 * 1024;
 /** Estimated memory of a kept answer without its body. */
 const entryBytes = 512;
 
@@ -31,10 +29,10 @@ const unknownText =
 export class RepeatedRequests {
   readonly #running = new Map<string, Promise<Answer>>();
   readonly #outcomes = new LRUCache<string, Outcome>({
-    ttl: repeatLimits.keptMs,
+    ttl: keptMs,
     ttlAutopurge: true,
-    maxSize: repeatLimits.bytesMax,
-    maxEntrySize: repeatLimits.answerBytesMax,
+    maxSize: bytesMax,
+    maxEntrySize: answerBytesMax,
     sizeCalculation: (outcome) => entryBytes + (outcome === 'unknown' ? 0 : bytesOf(outcome)),
   });
 
@@ -82,7 +80,7 @@ function compact(answer: Answer): Answer {
 }
 
 function bytesOf({ json, text }: Answer): number {
-  return json instanceof JsonBody ? json.size : estimateBytes([json, text], repeatLimits.answerBytesMax);
+  return json instanceof JsonBody ? json.size : estimateBytes([json, text], answerBytesMax);
 }
 
 /** What an agent remembers for all its ports. */
