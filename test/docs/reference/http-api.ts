@@ -57,7 +57,7 @@ export function httpApiPage(): string {
     'HTTP API',
     `Every agent serves the HTTP API, by default at \`http://127.0.0.1:8500\`. With [access control](access-control.md), send your token in the
 header \`X-Consul-Token\`. [Errors](errors.md) lists the responses to requests that fail. For five minutes, an agent
-answers a repeated change with the same header \`Idempotency-Key\` as before, and does not do it again.`,
+answers a repeated change with the same header \`Idempotency-Key\` as before, and does not do it again. [Repeated requests](limits.md#repeated-requests) has the rules and limits.`,
     `Each agent serves the complete schemas of all requests and responses at \`/v1/openapi.json\`, from which you can generate a client. This page has the outer keys of a
 JSON request, which you can also spell as Consul does, such as \`ServiceID\` for \`service_id\`. It explains a parameter where it first appears.
 With access control, the token must have what follows "Needs", and a response has only the entries for which it has what follows "Filtered by".`,
