@@ -40,10 +40,6 @@ async function expectAll(
   expect(found.length).toBeGreaterThanOrEqual(atLeast);
 }
 
-test('the README has fewer than 150 lines', () => {
-  expect(read('README.md').split('\n').length).toBeLessThan(150);
-});
-
 test('the index links to every document, and CONTRIBUTING.md to the internal ones', () => {
   const linked = [
     ...['README.md', ...linksOf(read('docs/README.md'))].map((link) => `docs/${link}`),

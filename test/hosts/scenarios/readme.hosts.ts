@@ -76,7 +76,7 @@ step('after apply, every host checks its disk, and the blog passes', async () =>
   await serveBlog(router, [...hosts, newServer]);
   const fleet = documentedBlock('README.md', 'Set up a secure cluster', 'yaml apply');
   await server1.write('/home/admin/fleet.yaml', fleet);
-  await runFromReadme(server1, /^sudo rollcall apply/);
+  await runFromReadme(server1, /^sudo rollcall apply fleet/);
   for (const { name } of hosts)
     await expect.poll(() => checksOf(server1, name)).toMatchObject({ 'root-disk': 'passing' });
   await expect.poll(() => checksOf(server1, 'blog')).toMatchObject({ home: 'passing' });
