@@ -154,7 +154,7 @@ export const checkRow = z.object({
   status: z.union([checkStatus, boundedName]),
   /** Output at the last change of status. An agent renews that of a failing check now and then. */
   output: shortenedText,
-  /** Leader's time at the last change of status, RFC 3339. */
+  /** When the last change of status was observed, by the leader's clock, in RFC 3339. */
   lastChange: boundedName,
   serviceId: boundedName,
   serviceName: boundedName,

@@ -93,6 +93,10 @@ export class TargetChecks {
    * failures.
    */
   readonly #unknownRuns = new WeakMap<CheckDefinition, number>();
+  /** When a run last found the present status of each check, on the monotonic clock. */
+  readonly #foundMs = new WeakMap<CheckDefinition, number>();
+  /** When each check got its present status, and when a run last found the one before. */
+  readonly #changedMs = new WeakMap<CheckDefinition, { atMs: number; formerMs: number }>();
   /** The arguments of the last call of `set`. */
   #assigned: Parameters<TargetChecks['set']> | null = null;
   /** No result is older than this time on the monotonic clock. */
@@ -120,7 +124,10 @@ export class TargetChecks {
       if (result.mayBeTargetFault)
         this.#unknownRuns.set(definition, (this.#unknownRuns.get(definition) ?? 0) + 1);
       else this.#unknownRuns.delete(definition);
-      if (!result.isInconclusive) this.#update(definition.id);
+      if (result.isInconclusive) return;
+      this.#update(definition.id);
+      if (result.status === this.#results.get(definition.id)?.status)
+        this.#foundMs.set(definition, clock.nowMs());
     };
     this.runner = new CheckRunner({
       node,
@@ -204,7 +211,7 @@ export class TargetChecks {
       try {
         let isComplete = unsent === null;
         do {
-          const some = results.splice(0, resultsPerCall);
+          const some = results.splice(0, resultsPerCall).map((result) => this.#withChange(result));
           const more = results.length > 0 && { hasMore: true };
           const report = { node, nodeId, runId, sequence: sequence++, isComplete, results: some, ...more };
           await this.#send(report);
@@ -244,6 +251,15 @@ export class TargetChecks {
     // The servers hold the stale targets back only for a short time after the link has returned.
     this.set(checks, limits, 0);
     return true;
+  }
+
+  /** The servers may have been away when the status changed, and need to know when that was. */
+  #withChange(result: TargetResult): TargetResult {
+    const definition = this.runner.view(targetCheckId(result.target, result.check))?.definition;
+    const changed = definition && this.#changedMs.get(definition);
+    if (changed === undefined) return result;
+    const agoMs = (atMs: number): number => Math.round(this.#ports.clock.nowMs() - atMs);
+    return { ...result, change: { agoMs: agoMs(changed.atMs), formerAgoMs: agoMs(changed.formerMs) } };
   }
 
   async #send(report: Omit<ParamsOf<'targets.report'>, 'uptimeMs'>): Promise<void> {
@@ -292,6 +308,11 @@ export class TargetChecks {
     const { resultCause } = isCurrent ? (ownFailure ?? view) : before;
     const isSameAnswer = hasAnswered === before.hasAnswered && isPrediction === before.isPrediction;
     if (isSame && output === before.output && isSameAnswer) return;
+    if (status !== before.status) {
+      const formerMs = isFirst ? undefined : this.#foundMs.get(definition);
+      if (formerMs === undefined) this.#changedMs.delete(definition);
+      else this.#changedMs.set(definition, { atMs: this.#ports.clock.nowMs(), formerMs });
+    }
     const { target, check, revision } = before;
     const isFailingSinceStart =
       status === 'critical' && (before.status === 'pending' || before.isFailingSinceStart);

@@ -38,6 +38,13 @@ export const definitionSource = z.object({ kind: z.enum(definitionKinds), source
 export type DefinitionSource = z.infer<typeof definitionSource>;
 
 /**
+ * A change of status that an agent has seen: how long ago the check got its present status, and how long ago a
+ * run last found the status before it.
+ */
+export const targetChange = z.object({ agoMs: count, formerAgoMs: count });
+export type TargetChange = z.infer<typeof targetChange>;
+
+/**
  * The result that one agent reports for one check of a target (a node without an agent, checked by several
  * agents).
  */
@@ -73,6 +80,8 @@ const targetResult = z.object({
   output: z.string().max(reportedLengthMax),
   /** The cause of the run of `output`. Missing with `discard_check_output`, and from an older agent. */
   resultCause: sentCheckCause,
+  /** Missing if the status is that of the agent's first result, and from an older agent. */
+  change: targetChange.optional(),
 });
 export type TargetResult = z.infer<typeof targetResult>;
 

@@ -8,7 +8,6 @@ import { canReadService } from '../../../proto/acl/event-access.ts';
 import type { ListQuery } from '../../../proto/rpc/rpc.ts';
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../../proto/schema/catalog.ts';
-import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import {
   consulServiceName,
   nodeMaintenance,
@@ -19,11 +18,18 @@ import type { RemoteHost } from '../../../proto/schema/lists.ts';
 import { nodeKindOf } from '../../../proto/schema/node-kind.ts';
 import { isoTime } from '../../../proto/time/iso-time.ts';
 import { sortedBy, sortKeyOf } from '../../../proto/wording/node-title.ts';
+import {
+  type Health,
+  type HostFacts,
+  healthOn,
+  type StoppedStatus,
+  views,
+} from '../../state/catalog/health.ts';
 import { isBehindMaintenance } from '../../state/fsm/availability/record.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
 import type { SourceRow } from '../../state/fsm/parsed-rows.ts';
+import { hostFactsOf } from '../../state/fsm/problems/host-facts.ts';
 import type { AbsentNode } from '../../state/fsm/problems/state.ts';
-import { plannedReason } from '../../state/fsm/silences/maintenance.ts';
 import { siteOf } from '../../state/fsm/site-members.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { worstStatus } from './page.ts';
@@ -38,14 +44,14 @@ export interface Host {
   readonly remote?: RemoteHost | undefined;
   /** The stored definition of a target. */
   readonly target?: SourceRow | undefined;
-  /** Also set for a target that fails during the maintenance of its parent. */
-  readonly isInPlannedMaintenance?: boolean;
+  readonly facts: HostFacts;
+  /** Set for a target that fails during the maintenance of its parent. */
+  readonly isBehindMaintenance: boolean;
   readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
 }
 
 interface Absence {
-  /** `shutdown` becomes `missing` when the host has not returned within its `missing_after`. */
-  readonly status: 'shutdown' | 'missing' | 'failed';
+  readonly status: StoppedStatus;
   /** When the host was shut down or failed, in Unix milliseconds; null if that is unknown. */
   readonly sinceWallMs: number | null;
   /**
@@ -54,8 +60,6 @@ interface Absence {
   readonly dueWallMs: number | null;
   /** Whether no server could confirm the shutdown. */
   readonly isUnconfirmed: boolean;
-  /** The reason if the whole host is in maintenance. */
-  readonly maintenance?: string;
   /** The names of the services that the host had. */
   readonly services: readonly string[];
 }
@@ -93,11 +97,18 @@ export function hostsOf(
     if ((onlyRemote && remote === undefined) || (site !== '' && siteOf(state, name) !== site)) continue;
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
     const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
-    const maintenanceLimits = state.maintenanceLimits.get(name);
-    const isInPlannedMaintenance =
-      plannedReason(state, name) !== undefined || isBehindMaintenance(state, name);
+    const live = hostFactsOf(state, name);
+    const common = {
+      services,
+      checks,
+      remote,
+      // The catalog changes its own map in place.
+      facts: live.notPassing.size === 0 ? live : { ...live, notPassing: new Map(live.notPassing) },
+      isBehindMaintenance: isBehindMaintenance(state, name),
+      maintenanceLimits: state.maintenanceLimits.get(name),
+    };
     if (absent !== undefined) {
-      const absence = { ...absenceOf(state, absent), maintenance: absent.maintenance[nodeMaintenance] };
+      const absence = absenceOf(state, absent, live.stop!);
       const nodeState = absence.status === 'failed' ? 'failed' : 'left';
       const known = {
         name,
@@ -105,28 +116,12 @@ export function hostsOf(
         meta: absent.subject.meta,
         state: nodeState,
       } as const;
-      hosts.push({
-        node: known,
-        services,
-        checks,
-        absence,
-        remote,
-        isInPlannedMaintenance,
-        maintenanceLimits,
-      });
+      hosts.push({ node: known, absence, ...common });
     } else if (row !== undefined && (row.state !== 'left' || services.length + checks.length > 0)) {
       // A node that has left for good is skipped. The catalog keeps its row only to remember which of its
       // agent's changes were applied.
-      hosts.push({
-        node: row,
-        services,
-        checks,
-        absence: null,
-        target: row.appliedAs === 'targets' ? state.applied.targets.get(name) : undefined,
-        remote,
-        isInPlannedMaintenance,
-        maintenanceLimits,
-      });
+      const target = row.appliedAs === 'targets' ? state.applied.targets.get(name) : undefined;
+      hosts.push({ node: row, absence: null, target, ...common });
     }
   }
   const sorted = sortedBy(hosts, ({ node }) => sortKeyOf(node));
@@ -172,17 +167,11 @@ function namesWithService({ catalog, absentNodes }: Readonly<State>, service: st
 
 function absenceOf(
   state: Readonly<State>,
-  { subject, missingClusterMs, services, isUnconfirmed = false }: AbsentNode,
+  { missingClusterMs, services, isUnconfirmed = false }: AbsentNode,
+  { status, sinceWallMs }: NonNullable<HostFacts['stop']>,
 ): Absence {
-  const problem = state.problems.get(subject.node)?.get('');
-  const open = problem?.ended === null ? problem : undefined;
-  const sinceWallMs = state.nodeExits.get(subject.node)?.current?.goneWallMs ?? open?.sinceWallMs ?? null;
-  if (open?.status === 'failed')
-    return { status: 'failed', sinceWallMs, dueWallMs: null, services, isUnconfirmed };
-  if (missingClusterMs === null)
-    return { status: 'missing', sinceWallMs, dueWallMs: null, services, isUnconfirmed };
-  const dueWallMs = missingClusterMs + state.events.wallMs - state.clusterMs;
-  return { status: 'shutdown', sinceWallMs, dueWallMs, services, isUnconfirmed };
+  const dueWallMs = status === 'shutdown' ? missingClusterMs! + state.events.wallMs - state.clusterMs : null;
+  return { status, sinceWallMs, dueWallMs, services, isUnconfirmed };
 }
 
 function* readable(hosts: readonly Host[], access: Access): Generator<Host> {
@@ -205,15 +194,19 @@ export function isOrdinary({ id }: CheckRow): boolean {
   return id !== serfHealth && !isMaintenanceId(id);
 }
 
-/**
- * Returns the reason for the maintenance of a service or of its node, or null if neither is in maintenance.
- * Pass '' as `serviceId` to ask about the node alone.
- */
-function maintenanceOf({ checks, absence }: Host, serviceId: string): string | null {
-  const check =
-    checks.find(({ id }) => id === nodeMaintenance) ??
-    checks.find((each) => each.serviceId === serviceId && each.id.startsWith(serviceMaintenancePrefix));
-  return check?.notes ?? absence?.maintenance ?? null;
+/** Pass '' as `id` to ask about the node itself. */
+function healthOf({ facts }: Host, id: string): Health {
+  return healthOn(facts, views.lists)(id);
+}
+
+/** Returns the reason of the maintenance mode, or null. Planned maintenance has lists of its own. */
+function modeOf({ excuses }: Health): string | null {
+  return excuses.find(({ kind }) => kind !== 'plan' && kind !== 'site')?.reason ?? null;
+}
+
+/** Planned maintenance is shown even for a host that is down, which maintenance mode is not. */
+function isPlanned(host: Host, { excuses }: Health): boolean {
+  return host.isBehindMaintenance || excuses.some(({ kind }) => kind === 'plan' || kind === 'site');
 }
 
 /**
@@ -221,7 +214,7 @@ function maintenanceOf({ checks, absence }: Host, serviceId: string): string | n
  * the later end counts.
  */
 export function maintenanceJson(host: Host, serviceId: string) {
-  const Maintenance = maintenanceOf(host, serviceId);
+  const Maintenance = modeOf(healthOf(host, serviceId));
   if (Maintenance === null) return { Maintenance };
   const ids =
     host.absence === null
@@ -242,27 +235,27 @@ export function nodeSinceOf({ checks, absence }: Host): string {
 
 /** Status of a node with all its checks. */
 export function nodeStatus(host: Host): string {
-  if (host.isInPlannedMaintenance) return 'maintenance';
-  if (host.absence !== null) return host.absence.status;
-  if (host.node.state !== 'alive') return host.node.state;
-  return maintenanceOf(host, '') === null ? worstOf(host.checks, () => true) : 'maintenance';
+  const health = healthOf(host, '');
+  if (isPlanned(host, health)) return 'maintenance';
+  if (host.node.state !== 'alive') return health.status;
+  return modeOf(health) === null ? worstOf(host.checks) : 'maintenance';
 }
 
 /**
  * Returns the status of a service instance, derived from its own checks and its node's checks, as in Consul.
  */
 export function instanceStatus(host: Host, id: string): string {
-  if (host.isInPlannedMaintenance) return 'maintenance';
+  const health = healthOf(host, id);
+  if (isPlanned(host, health)) return 'maintenance';
   if (host.node.state !== 'alive') return host.node.state;
   // This service is shown as "Servers". A server keeps working when a check of its host fails, such as that
   // of a disk.
-  if (id === consulServiceName) return worstOf(host.checks, (check) => check.serviceId === id);
-  if (maintenanceOf(host, id) !== null) return 'maintenance';
-  return worstOf(host.checks, (check) => ['', id].includes(check.serviceId) && affectsDiscovery(check));
+  if (id === consulServiceName) return health.own.worst?.status ?? 'passing';
+  return modeOf(health) === null ? health.status : 'maintenance';
 }
 
-function worstOf(checks: readonly CheckRow[], counts: (check: CheckRow) => boolean): string {
-  const others = checks.filter((check) => check.status !== 'passing' && counts(check));
+function worstOf(checks: readonly CheckRow[]): string {
+  const others = checks.filter((check) => check.status !== 'passing');
   return worstStatus(others.map((check) => (isMaintenanceId(check.id) ? 'maintenance' : check.status)));
 }
 

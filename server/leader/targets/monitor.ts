@@ -93,7 +93,7 @@ export class TargetMonitor {
    * all its results again.
    */
   receive(report: ParamsOf<'targets.report'>): boolean {
-    const isAccepted = this.#reports.receive(report);
+    const isAccepted = this.#reports.receive(report, this.#leader.clock.nowMs());
     if (isAccepted) this.#noteRefusals(report);
     this.#uplink.noteRuns(report);
     if (report.results.length > 0) this.#wake();

@@ -6,7 +6,11 @@
 import type { ParamsOf } from '../../../proto/rpc/rpc.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { targetCheckId } from '../../../proto/schema/constants.ts';
-import { appliedDefinitionsMax, type TargetResult } from '../../../proto/schema/rpc/applied.ts';
+import {
+  appliedDefinitionsMax,
+  type TargetChange,
+  type TargetResult,
+} from '../../../proto/schema/rpc/applied.ts';
 import { isAbstention } from './majority.ts';
 
 /**
@@ -56,6 +60,8 @@ export function reportTimeoutMs(row: NodeRow | undefined): number {
 
 export class Reports {
   readonly #reporters = new Map<string, Reporter>();
+  /** When each result with a `change` has arrived, on the monotonic clock. */
+  readonly #receivedMs = new WeakMap<TargetChange, number>();
   readonly #silent = new Set<string>();
   /**
    * For each target (a host or URL to check), the agents that have refused to run one of its checks. An agent
@@ -73,7 +79,7 @@ export class Reports {
    * Stores an agent's report. Returns false if the report contains only changes and an earlier report is
    * missing.
    */
-  receive(report: ParamsOf<'targets.report'>): boolean {
+  receive(report: ParamsOf<'targets.report'>, nowMs = 0): boolean {
     const { node, runId, sequence, uptimeMs, isComplete, hasMore, results } = report;
     this.heardOf(node);
     const known = this.#reporters.get(node);
@@ -84,6 +90,7 @@ export class Reports {
     const all = isComplete ? new Map<string, TargetResult>() : known!.results;
     if (all.size + results.length > 2 * appliedDefinitionsMax.targets) return false;
     for (const result of results) all.set(targetCheckId(result.target, result.check), result);
+    for (const { change } of results) if (change !== undefined) this.#receivedMs.set(change, nowMs);
     if (isComplete || results.length > 0 || known?.earlier) this.resultChanges += 1;
     const earlier = isComplete ? known?.results : known?.earlier;
     this.#reporters.set(node, {
@@ -208,6 +215,25 @@ export class Reports {
       return isFailingSinceStart || status === 'pending' ? uptimeMs + silentMs : Infinity;
     });
     return timesMs.length === 0 ? Infinity : Math.max(...timesMs);
+  }
+
+  /**
+   * Returns the change with which most of a check's `results` got this status, as of `nowMs`. Returns undefined
+   * if no agent has seen it.
+   */
+  changeTo(
+    status: string,
+    results: ReadonlyArray<TargetResult | undefined>,
+    nowMs: number,
+  ): TargetChange | undefined {
+    const changes = results.flatMap((result) => {
+      if (result?.status !== status || result.change === undefined) return [];
+      const { agoMs, formerAgoMs } = result.change;
+      const waitedMs = Math.round(nowMs - this.#receivedMs.get(result.change)!);
+      return { agoMs: agoMs + waitedMs, formerAgoMs: formerAgoMs + waitedMs };
+    });
+    const oldestFirst = changes.sort((a, b) => b.agoMs - a.agoMs);
+    return oldestFirst[Math.floor(results.length / 2)] ?? oldestFirst.at(-1);
   }
 
   isSilent(node: string): boolean {

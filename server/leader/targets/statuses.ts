@@ -56,7 +56,7 @@ const reasonMsEach = 50;
 
 type Leader = Pick<LeaderContext, 'enrollment' | 'clock' | 'state' | 'gossip'>;
 type Result = Pick<TargetUpdate, 'output' | 'votes' | 'resultCause'>;
-type Check = Pick<TargetUpdate, 'check' | 'status'> & Result;
+type Check = Pick<TargetUpdate, 'check' | 'status' | 'change'> & Result;
 
 export class TargetStatuses {
   readonly #leader: Leader;
@@ -214,7 +214,8 @@ export class TargetStatuses {
         // The first message must already say whether our own connection may be the cause.
       } else if (status !== current) {
         const views = this.#views(row, id);
-        update({ check: id, status, ...resultOf(status, views, doubt) }, views);
+        const change = this.#reports.changeTo(status, this.#results(row, id), this.#leader.clock.nowMs());
+        update({ check: id, status, ...resultOf(status, views, doubt), ...(change && { change }) }, views);
       } else {
         let result = isChecked && !isWaiting ? this.#newerResult(row, check, doubt) : undefined;
         if (result === undefined || result.output === check.output)

@@ -202,7 +202,7 @@ export class Catalog {
         name,
         this.node(name),
         this.servicesOf(name),
-        this.nodeHealth.notPassing(name),
+        this.nodeHealth.notPassingById(name),
         services,
       );
     const formerSites = [...this.#formerSites].sort();

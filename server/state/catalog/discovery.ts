@@ -6,7 +6,7 @@
 import { isMaintenanceId, isReservedServiceId } from '../../../proto/schema/built-in-checks.ts';
 import type { CheckRow, NodeRow, ServiceRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
-import { discoveryStatus } from '../../../proto/schema/consul-status.ts';
+import { healthOn, views } from './health.ts';
 
 export interface Instance {
   readonly row: ServiceRow;
@@ -36,17 +36,17 @@ export class Discovery {
 
   /**
    * Replaces the instances of a node, and adds the names of the services that may have changed to `changed`.
-   * `checks` may leave out the passing checks.
    */
   update(
     name: string,
     node: NodeRow | undefined,
     services: readonly ServiceRow[],
-    checks: Iterable<CheckRow>,
+    notPassing: ReadonlyMap<string, CheckRow>,
     changed: Set<string>,
   ): void {
     const before = this.#ofNode.get(name) ?? [];
-    const instances = node === undefined || node.state === 'left' ? [] : instancesOf(node, services, checks);
+    const instances =
+      node === undefined || node.state === 'left' ? [] : instancesOf(node, services, notPassing);
     // Both lists are sorted by service id, so one pass finds the earlier version of each instance.
     let next = 0;
     for (let at = 0; at < instances.length; at++) {
@@ -97,25 +97,24 @@ const nodeBlockersMax = 2_000;
 const nodeBlockersMin = 4;
 const noBlockers: readonly CheckRow[] = [];
 
-function instancesOf(node: NodeRow, services: readonly ServiceRow[], checks: Iterable<CheckRow>): Instance[] {
+function instancesOf(
+  node: NodeRow,
+  services: readonly ServiceRow[],
+  notPassing: ReadonlyMap<string, CheckRow>,
+): Instance[] {
   const rows = services.filter(({ id }) => !isReservedServiceId(id));
-  if (rows.length === 0) return [];
-  const pending = node.settings?.pendingStatus ?? 'critical';
-  const critical = [...checks].filter((check) => discoveryStatus(check, pending) === 'critical');
-  if (critical.length === 0) return rows.map((row) => ({ row, blockers: noBlockers, state: 'up' }));
-  const byService = new Map<string, CheckRow[]>();
-  for (const check of critical.sort((a, b) => (a.id < b.id ? -1 : 1))) {
-    if (!byService.has(check.serviceId)) byService.set(check.serviceId, []);
-    byService.get(check.serviceId)!.push(check);
-  }
+  if (notPassing.size === 0) return rows.map((row) => ({ row, blockers: noBlockers, state: 'up' }));
+  // A host that has failed shows in its check `serfHealth`.
+  const healthOf = healthOn({ row: node, notPassing }, views.problems);
   const listed = Math.max(nodeBlockersMin, nodeBlockersMax / rows.length);
-  const ofNode = (byService.get('') ?? noBlockers).filter(
-    ({ id }, at) => at < listed || id === serfHealth || isMaintenanceId(id),
-  );
+  let ofNode: readonly CheckRow[] | undefined;
   return rows.map((row) => {
-    const own = byService.get(row.id);
-    const blockers = own === undefined ? ofNode : ofNode.concat(own);
-    if (blockers.some(({ id }) => isMaintenanceId(id))) return { row, blockers, state: 'maintenance' };
-    return { row, blockers, state: blockers.length === 0 ? 'up' : 'down' };
+    const { own, ofHost, excuses, isBlocked } = healthOf(row.id);
+    ofNode ??= ofHost.blockers.filter(
+      ({ id }, at) => at < listed || id === serfHealth || isMaintenanceId(id),
+    );
+    const blockers = own.blockers.length === 0 ? ofNode : ofNode.concat(own.blockers);
+    if (excuses.length > 0) return { row, blockers, state: 'maintenance' };
+    return { row, blockers, state: isBlocked ? 'down' : 'up' };
   });
 }

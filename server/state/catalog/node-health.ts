@@ -8,6 +8,8 @@ import type { CheckRow } from '../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
 import { type ByNode, deleteIn, setIn } from './by-node.ts';
 
+const none: ReadonlyMap<string, CheckRow> = new Map();
+
 export class NodeHealth {
   /** The checks that `notPassing` returns, by node and check id. */
   readonly #notPassing: ByNode<CheckRow> = new Map();
@@ -20,6 +22,10 @@ export class NodeHealth {
    */
   notPassing(node: string): Iterable<CheckRow> {
     return this.#notPassing.get(node)?.values() ?? [];
+  }
+
+  notPassingById(node: string): ReadonlyMap<string, CheckRow> {
+    return this.#notPassing.get(node) ?? none;
   }
 
   notPassingCount(node: string): number {

@@ -11,6 +11,7 @@ import { acknowledgements } from './level-9-acknowledgements.ts';
 import { causes } from './level-9-causes.ts';
 import { choices } from './level-9-choices.ts';
 import { dependents } from './level-9-dependents.ts';
+import { health } from './level-9-health.ts';
 import { pruned } from './level-9-pruned.ts';
 import { receipts } from './level-9-receipts.ts';
 import { secrets } from './level-9-secrets.ts';
@@ -25,6 +26,7 @@ const parts = [
   causes,
   choices,
   dependents,
+  health,
   pruned,
   receipts,
   secrets,

@@ -50,7 +50,7 @@ export interface OutageReport {
   readonly recentlyFailed: Set<string>;
 }
 
-type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages' | 'clock'>;
+type Input = Pick<State, 'catalog' | 'nodeExits' | 'outages' | 'clock' | 'leaderless'>;
 
 /**
  * Determines which outages begin and end now. To save work, it reads only the nodes that have a failure, and
@@ -194,7 +194,12 @@ function failuresOf(input: Input, node: NodeRow): ReadonlyMap<OutageScope, numbe
   const failedWallMs = new Map<string, number>();
   for (const check of catalog.nodeHealth.notPassing(node.name)) {
     if (!isCritical(check)) continue;
-    const changedWallMs = lastChangeWallMs(input, check);
+    const observedWallMs = lastChangeWallMs(input, check);
+    // What has failed while there was no leader would be notified all at once, however long ago that was.
+    const leaderless = input.leaderless.find(
+      ([from, until]) => from <= observedWallMs && observedWallMs < until,
+    );
+    const changedWallMs = leaderless?.[1] ?? observedWallMs;
     anyWallMs = Math.max(anyWallMs, changedWallMs);
     failedWallMs.set(check.serviceId, Math.max(changedWallMs, failedWallMs.get(check.serviceId) ?? never));
   }

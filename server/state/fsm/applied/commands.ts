@@ -17,11 +17,15 @@ import { definitionKinds } from '../../../../proto/schema/constants.ts';
 import { appliedNotifyMax } from '../../../../proto/schema/notify/applied.ts';
 import { resultCause, votes } from '../../../../proto/schema/result-cause.ts';
 import { maintenanceDuration } from '../../../../proto/schema/rpc/agents.ts';
+import { targetChange } from '../../../../proto/schema/rpc/applied.ts';
 import { appliedPageLengthMax } from '../../../../proto/schema/status-page-settings.ts';
 import { withoutEntries } from '../../../../proto/status-page/published-nodes.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import type { AclState } from '../acl/state.ts';
 import { maintenanceAuthor } from '../acl/user-name.ts';
 import { fleetCheckOf, isRemovedFleetCheck } from '../applied-selection.ts';
+import { placeInAbsence } from '../availability/absences.ts';
+import type { RecordChange } from '../availability/record.ts';
 import { registerNode } from '../catalog/catalog-register.ts';
 import { checkInput, type EventMeta, putCheck, removeCheck } from '../catalog/checks.ts';
 import { closingLimitId, type MaintenanceLimitsState, setTimeLimit } from '../catalog/maintenance-limits.ts';
@@ -356,6 +360,8 @@ const targetUpdate = z.object({
   isPrediction: z.boolean().optional(),
   votes: votes.optional(),
   resultCause: resultCause.optional(),
+  /** Set for a new status if the agents have seen the check get it. */
+  change: targetChange.optional(),
 });
 export type TargetUpdate = z.infer<typeof targetUpdate>;
 
@@ -364,7 +370,7 @@ const targetChecks = [builtInChecks.disagreement, builtInChecks.nameConflict];
 export const targetResultsBody = z.object({ updates: commandList(targetUpdate) });
 
 export function applyTargetResults(
-  change: AppliedChange,
+  change: AppliedChange & RecordChange,
   { updates }: z.infer<typeof targetResultsBody>,
 ): ApplyResult {
   const { state, catalog } = change;
@@ -374,6 +380,10 @@ export function applyTargetResults(
       continue;
     const meta: EventMeta = { Cause: status === 'stale' ? 'stale' : 'check', Evidence: evidence };
     const builtIn = targetChecks.find(({ id }) => id === check);
+    if (builtIn === undefined && status !== catalog.check(target, check)?.status) {
+      const observedWallMs = placeInAbsence(change, { node: target, check }, status, result.change);
+      if (observedWallMs !== undefined) meta.ObservedAt = isoTime(observedWallMs);
+    }
     if (builtIn === undefined)
       putCheck(
         change,

@@ -18,7 +18,7 @@ import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { type CheckRow, isSite } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
-import { hasParent } from '../causes/declared.ts';
+import { hasParent, isInMaintenance } from '../causes/declared.ts';
 import { type Root, type RootOptions, rootOf } from '../causes/graph.ts';
 import { membersOf } from '../causes/member.ts';
 import type { CauseState, Failure } from '../causes/parent-kind.ts';
@@ -27,7 +27,6 @@ import type { CoreState } from '../core-state.ts';
 import { ruleOf } from '../former-rules.ts';
 import type { SubscriberUpdatesState } from '../notify/subscriber-updates.ts';
 import { noChanges } from '../problems/change-feed.ts';
-import { maintenanceReason } from '../silences/maintenance.ts';
 import { storedDoubtOf } from '../uplink-doubt.ts';
 import type { Health } from './health.ts';
 import type { AvailabilityState, FailingDependent } from './state.ts';
@@ -141,11 +140,6 @@ export function areAllInMaintenance(state: State, parents: readonly Failure[]): 
   return parents.every((parent) => isInMaintenance(state, parent));
 }
 
-function isInMaintenance(state: State, { node, check, maintenance }: Failure): boolean {
-  const service = state.catalog.check(node, check)?.serviceId ?? '';
-  return maintenance !== undefined || maintenanceReason(state, node, service) !== undefined;
-}
-
 /** Whether the leader has found nothing that holds this failure back, as after 24 hours of maintenance. */
 function isTold({ problems, announced }: State, { node, check }: Failure): boolean {
   const known = announced.get(`problem ${problems.get(node)?.get(check)?.id}`);
@@ -171,6 +165,6 @@ export function affectedDependents(
   return affected;
 }
 
-function detectionOf({ applied }: State, { node, check }: Failure): typeof defaultDetection {
+export function detectionOf({ applied }: State, { node, check }: Failure): typeof defaultDetection {
   return applied.targets.get(node)?.detection?.find((each) => each.check === check) ?? defaultDetection;
 }

@@ -1,113 +1,100 @@
 /**
- * Derives the current health of a node and its service instances from the catalog, for the uptime history.
+ * Says how the health of a node and its service instances counts in the uptime history.
  * `docs/reference/uptime.md` describes these rules for users.
  */
-import { isMaintenanceId, isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
+import { isReservedCheckId } from '../../../../proto/schema/built-in-checks.ts';
 import { type CheckRow, isSite, type NodeRow } from '../../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
-import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
-import { consulStatus } from '../../../../proto/schema/consul-status.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
+import { type Health as Found, type HostFacts, healthOn, type View, views } from '../../catalog/health.ts';
+import { type RuledState, ruleOf } from '../former-rules.ts';
+import { type HostState, hostFactsOf } from '../problems/host-facts.ts';
+import { registeredCount } from '../problems/removed-instances.ts';
+import type { ProblemsState } from '../problems/state.ts';
+import { isShutDown } from '../site-members.ts';
 
 /**
- * The possible health values of a node or instance. `failed` means that the host has failed or was shut down,
+ * How the time of a node or instance counts. `failed` means that the host has failed or was shut down,
  * `down` that a check fails, and `absent` that the node or instance is not registered.
  */
 export const healths = ['up', 'down', 'failed', 'maintenance', 'unknown', 'absent'] as const;
 export type Health = (typeof healths)[number];
 
-/**
- * The health of one part of a node: either the node itself (`id` and `service` are '') or one of its service
- * instances.
- */
-export interface PartHealth {
+/** One part of a node: either the node itself (`id` and `service` are '') or one of its service instances. */
+interface NamedPart {
   readonly id: string;
   readonly service: string;
+}
+
+export interface PartHealth extends NamedPart {
   readonly health: Health;
 }
 
-/** A summary of the checks of a node or of one service instance that are not passing. */
-interface Findings {
-  isInMaintenance: boolean;
-  isDown: boolean;
-  isUnknown: boolean;
-  checks: number;
-  pending: number;
-}
+export const wholeNode: NamedPart = { id: '', service: '' };
 
-const noFindings: Readonly<Findings> = newFindings();
+type State = HostState & RuledState & Pick<ProblemsState, 'removedInstances'>;
 
 /**
- * Returns the health of the node, followed by that of each service instance in the order of ids. Must not be
- * called for a node that has left.
+ * Returns the health of a node that has not left, followed by that of each service instance in the order of
+ * ids.
  */
-export function healthOfParts(catalog: Catalog, node: NodeRow): PartHealth[] {
-  const services = catalog.servicesOf(node.name);
-  const ofNode = newFindings();
-  ofNode.isInMaintenance = catalog.check(node.name, nodeMaintenance) !== undefined;
-  const ofTarget = newFindings();
-  const byService = new Map<string, Findings>();
-  // Skip the checks of a host without services, since a host's checks affect only the availability of its
-  // services. This code runs for every change, and a host can have thousands of checks.
-  for (const check of node.external || services.length > 0 ? catalog.nodeHealth.notPassing(node.name) : []) {
-    const { id, serviceId } = check;
-    if (serviceId !== '' && !byService.has(serviceId)) byService.set(serviceId, newFindings());
-    const findings = serviceId === '' ? ofNode : byService.get(serviceId)!;
-    if (isReservedCheckId(id)) findings.isInMaintenance ||= isMaintenanceId(id);
-    // A prediction comes from an answer, so the target is known to be up.
-    else if (check.isPrediction) ofTarget.checks += 1;
-    else if (affectsDiscovery(check)) {
-      add(findings, check, node);
-      if (node.external && serviceId === '') addToTarget(ofTarget, check);
-    }
-  }
-  const healthOf = (id: string, own: Readonly<Findings>, shared: Readonly<Findings>): Health => {
-    if (ofNode.isInMaintenance || own.isInMaintenance) return 'maintenance';
-    // While the servers' own link is down, nobody knows whether a remote host works.
-    if (node.state === 'failed') return node.failedWith === 'servers' ? 'unknown' : 'failed';
-    if (own.isDown || shared.isDown) return 'down';
-    if (own.isUnknown || shared.isUnknown) return 'unknown';
-    // An external node without checks that affect discovery is unknown, because neither an agent nor a check
-    // shows that it is up.
-    const needsResult = own.checks > 0 || own === ofTarget;
-    if (!needsResult || own.pending < own.checks) return 'up';
-    return catalog.nodeHealth.hasPassing(node.name, id) ? 'up' : 'unknown';
+export function healthOfParts(state: State, row: NodeRow, view: View = views.uptime): PartHealth[] {
+  const { catalog } = state;
+  const healthOf = healthOn(hostFactsOf(state, row.name), view);
+  const partOf = (id: string, service: string): PartHealth => {
+    const found = healthOf(id);
+    const health = countedAs(catalog, row, id, found);
+    // Planned maintenance leaves a healthy instance in DNS, where it keeps its service up if the others fail.
+    const isExcused = found.excuses.some(
+      ({ kind }) => kind !== 'plan' || health !== 'up' || registeredCount(state, service) <= 1,
+    );
+    return { id, service, health: isExcused ? 'maintenance' : health };
   };
-  const parts = [
-    {
-      id: '',
-      service: '',
-      health: healthOf('', node.external && !isSite(node) ? ofTarget : noFindings, noFindings),
-    },
-  ];
-  for (const { id, name } of services)
-    parts.push({ id, service: name, health: healthOf(id, byService.get(id) ?? noFindings, ofNode) });
-  return parts;
-}
-
-function newFindings(): Findings {
-  return { isInMaintenance: false, isDown: false, isUnknown: false, checks: 0, pending: 0 };
+  return [partOf('', ''), ...catalog.servicesOf(row.name).map(({ id, name }) => partOf(id, name))];
 }
 
 /**
- * Adds the status of a check to `findings`, the summary of its node or service instance. The check counts as
- * down if service discovery would treat it as critical. The exception is a check that is only waiting for a
- * result, which counts as unknown.
+ * Returns the health of a host that is expected back, and of the instances that it had, which the catalog no
+ * longer lists. `parts` is undefined if the uptime history has not seen the host run, as after a restore.
  */
-function add(findings: Findings, check: CheckRow, node: NodeRow): void {
-  const { status } = check;
-  findings.checks += 1;
-  if (status === 'pending') findings.pending += 1;
-  if (consulStatus(check, node.settings?.pendingStatus ?? 'critical') !== 'critical') return;
-  if (status === 'pending' || (status === 'stale' && node.external)) findings.isUnknown = true;
-  else findings.isDown = true;
+export function healthWhileAbsent(
+  state: State,
+  node: string,
+  parts: readonly NamedPart[] | undefined,
+): PartHealth[] {
+  const host = parts ? hostFactsOf(state, node) : ruleOf(state, factsOfUnseenHost)(state, node);
+  const healthOf = healthOn(host, views.uptimeWhenAbsent);
+  return (parts ?? [wholeNode]).map(({ id, service }) => ({
+    id,
+    service,
+    health: healthOf(id).excuses.length > 0 ? 'maintenance' : 'failed',
+  }));
 }
 
-function addToTarget(findings: Findings, { status }: CheckRow): void {
-  findings.checks += 1;
-  if (status === 'critical') findings.isDown = true;
-  // Count the checks that are pending or stale. A target (a host or URL without an agent) is unknown only if
-  // all its checks are in these states. Otherwise a single check that rarely runs would turn most of the
-  // target's up time into unknown time, and make its availability look worse.
-  else if (status !== 'warning') findings.pending += 1;
+export function factsOfUnseenHost(state: HostState, node: string): HostFacts {
+  return hostFactsOf(state, node);
+}
+
+function countedAs(catalog: Catalog, row: NodeRow, id: string, { status, isBlocked, own }: Found): Health {
+  // The hosts of a site may still return, so nobody knows yet whether the site has failed.
+  if (isShutDown(catalog, row.name)) return 'unknown';
+  // While the servers' own link is down, nobody knows whether a remote host works.
+  if (status === 'failed') return row.failedWith === 'servers' ? 'unknown' : 'failed';
+  // On a node without an agent, `stale` only means that nobody checks it.
+  if (status === 'critical' || (status === 'stale' && !row.external)) return 'down';
+  const hasPassing = catalog.nodeHealth.hasPassing(row.name, id);
+  // One answer is enough for a target. Otherwise a check that rarely runs would turn most of its up time into
+  // unknown time.
+  if (id === '' && row.external && !isSite(row))
+    return hasPassing || [...catalog.nodeHealth.notPassing(row.name)].some(isAnswer) ? 'up' : 'unknown';
+  return isBlocked || (own.isOnlyPending && !hasPassing) ? 'unknown' : 'up';
+}
+
+/** Whether a check that is not passing shows that its target is up. A prediction comes from an answer too. */
+function isAnswer(check: CheckRow): boolean {
+  if (isReservedCheckId(check.id)) return false;
+  return (
+    check.isPrediction === true ||
+    (check.serviceId === '' && check.status === 'warning' && affectsDiscovery(check))
+  );
 }

@@ -104,7 +104,8 @@ export function joined(periods: readonly Period[]): Period[] {
  * Marks the times in which no leader was recording uptime (`spans`) as unknown. A period keeps its status
  * during an unrecorded span only if that status is certain:
  * - `failed`: the host had failed before and was not seen again. The result has `down` in place of `failed`.
- * - `down`, if an agent reported later that the failure began or ended during the span.
+ * - `down` in an absence of the servers, and if an agent reported later that the failure began or ended during
+ *   the span. A jump of the clock adds no down time.
  * - `maintenance` and `absent`.
  */
 export function withUnrecordedSpans(periods: readonly Period[], spans: readonly UnrecordedSpan[]): Period[] {
@@ -116,7 +117,8 @@ export function withUnrecordedSpans(periods: readonly Period[], spans: readonly 
     const isKnown = status === 'failed' || status === 'absent' || status === 'maintenance';
     for (let at = first; !isKnown && at < spans.length && spans[at]!.fromRecordedMs < untilMs; at++) {
       const span = spans[at]!;
-      if (status === 'down' && (fromMs > span.fromRecordedMs || untilMs < span.untilRecordedMs)) continue;
+      const isReported = fromMs > span.fromRecordedMs || untilMs < span.untilRecordedMs;
+      if (status === 'down' && (span.isAbsence || isReported)) continue;
       const spanFromMs = Math.max(restMs, span.fromRecordedMs);
       result.push({ fromMs: restMs, untilMs: spanFromMs, status });
       restMs = Math.min(untilMs, span.untilRecordedMs);

@@ -8,15 +8,14 @@ import { recheckMs } from '../../../../proto/schema/constants.ts';
 import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import type { AbsenceEvidence } from '../../../../proto/schema/event-fields.ts';
 import type { CatalogChanges } from '../../catalog/catalog.ts';
+import { views } from '../../catalog/health.ts';
 import { forgetCauses } from '../causes/declared.ts';
 import type { Change } from '../change.ts';
 import { ruleOf } from '../former-rules.ts';
-import { isDownAfterRemoval, registeredCount } from '../problems/removed-instances.ts';
-import type { AbsentNode, ProblemsState } from '../problems/state.ts';
-import { isAbsentInMaintenance, runningPlan, siteMaintenanceReason } from '../silences/maintenance.ts';
-import { isShutDown, siteOf } from '../site-members.ts';
+import { isDownAfterRemoval } from '../problems/removed-instances.ts';
+import type { ProblemsState } from '../problems/state.ts';
 import { type AppliedTargets, affectedDependents, healthGivenParents } from './failed-parents.ts';
-import { type Health, healthOfParts, type PartHealth } from './health.ts';
+import { type Health, healthOfParts, healthWhileAbsent, type PartHealth, wholeNode } from './health.ts';
 import { type AvailabilityState, type CountedNode, type Part, putTrack, trackOf } from './state.ts';
 import { advance, type RecordTime, withUnrecordedSpan } from './time.ts';
 import { emptyTrack, type Move, withMinimum, withMove } from './track.ts';
@@ -134,7 +133,14 @@ export function recordRemovals(change: RecordChange, names: Iterable<string>): v
  * now.
  */
 export function recordLeaderless(change: RecordChange, sinceWallMs: number): void {
-  change.state.recordTime = withUnrecordedSpan(timeOf(change), recordedOf(change, sinceWallMs));
+  change.state.recordTime = ruleOf(change.state, withAbsence)(
+    timeOf(change),
+    recordedOf(change, sinceWallMs),
+  );
+}
+
+export function withAbsence(time: RecordTime, sinceRecordedMs: number): RecordTime {
+  return withUnrecordedSpan(time, sinceRecordedMs, true);
 }
 
 /**
@@ -150,19 +156,8 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
   if (known !== undefined && known.state !== 'alive' && state === 'alive')
     known = afterReturn(change, node, known);
   let found: readonly PartHealth[] = [];
-  if (row !== undefined && state !== 'left') found = healthOfParts(change.catalog, row);
-  else if (absentNodes.has(node))
-    found = known?.parts.map((part) => whileAbsent(absentNodes.get(node)!, part)) ?? [
-      { ...wholeNode, health: 'failed' },
-    ];
-  // Planned maintenance leaves a healthy instance in DNS, where it keeps its service up if the others fail.
-  const keepsServiceUp = ({ service, health }: PartHealth) =>
-    health === 'up' && registeredCount(change.state, service) > 1;
-  if (row !== undefined && siteMaintenanceReason(change.state, siteOf(change.state, node)) !== undefined)
-    found = found.map((part) => ({ ...part, health: 'maintenance' }));
-  else if (runningPlan(change.state, node) !== undefined)
-    found = found.map((part) => (keepsServiceUp(part) ? part : { ...part, health: 'maintenance' }));
-  else if (isShutDown(change.catalog, node)) found = [{ ...wholeNode, health: 'unknown' }];
+  if (row !== undefined && state !== 'left') found = healthOfParts(change.state, row);
+  else if (absentNodes.has(node)) found = healthWhileAbsent(change.state, node, known?.parts);
   if (row?.appliedAs === 'targets' && found.length > 0) {
     found = found.with(0, { ...wholeNode, health: recordParents(change, node, found[0]!.health) });
     known = countedNodes.get(node);
@@ -283,16 +278,6 @@ export function recordMinimum(change: RecordChange, name: string): void {
   present.set(name, withMinimum(known, minimum, timeOf(change)));
 }
 
-const wholeNode = { id: '', service: '' };
-
-/**
- * Returns the health of a node or instance while its host is shut down but expected back. The catalog no
- * longer lists the instances, but they count as failed unless they are in maintenance.
- */
-function whileAbsent(absent: AbsentNode, { id, service }: Part): PartHealth {
-  return { id, service, health: isAbsentInMaintenance(absent, id) ? 'maintenance' : 'failed' };
-}
-
 /**
  * Whether the event `returned` (`node.joined` or `node.recovered`) ends a short restart of the agent, during
  * which the host and its services kept running. If the agent does not say why it was gone, an orderly stop
@@ -345,7 +330,10 @@ function afterRemoteReturn(
 ): Part[] {
   const { Absence, AbsentMs = 0 } = (Evidence ?? {}) as AbsenceEvidence;
   const goneRecordedMs = Math.min(recordedOf(change, change.wallMs - AbsentMs), parts[0]!.changes.at(-1)![0]);
-  const running = Absence === 'unreachable' ? healthOfParts(change.catalog, change.catalog.node(node)!) : [];
+  const running =
+    Absence === 'unreachable'
+      ? healthOfParts(change.state, change.catalog.node(node)!, views.uptimeBehindLink)
+      : [];
   const lastKnown = new Map(running.slice(1).map(({ id, health }) => [id, health]));
   return parts.map((part) => {
     if (!part.changes.some(([atMs, health]) => health === 'failed' && atMs >= goneRecordedMs)) return part;
@@ -393,7 +381,7 @@ function recordAbsence(change: RecordChange, returned: HealthEvent, goneWallMs: 
  * Replaces each health that a node or instance had within a span of time by the result of `correct`, unless
  * that is null. Returns the new changes of the part.
  */
-function correctSpan(
+export function correctSpan(
   change: RecordChange,
   node: string,
   { service, changes }: Part,
@@ -446,7 +434,7 @@ function healthOf({ changes }: Part): Health {
  * Advances the clock of the uptime history (see `time.ts`) to the time of this command, and returns that
  * clock.
  */
-function timeOf({ state, wallMs }: RecordChange): RecordTime {
+export function timeOf({ state, wallMs }: RecordChange): RecordTime {
   state.recordTime = advance(state.recordTime, wallMs, state.clusterMs);
   return state.recordTime;
 }

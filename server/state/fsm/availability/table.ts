@@ -9,6 +9,7 @@ import type { Change } from '../change.ts';
 import type { ClusterState } from '../cluster/table.ts';
 import { unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
+import { forgetAbsence } from './absences.ts';
 import { loadedPast } from './past.ts';
 import { type RecordChange, recordChanges, recordLeaderless } from './record.ts';
 import { restoreAvailability } from './restore.ts';
@@ -88,8 +89,13 @@ export const availabilityTable = defineTable({
   },
   onEvent(change, { Kind }) {
     const leaderless = Kind === 'leader.elected' ? change.state.leaderless.at(-1) : undefined;
-    if (leaderless?.[1] === change.wallMs) recordLeaderless(change, leaderless[0]);
+    if (leaderless?.[1] !== change.wallMs) return false;
+    recordLeaderless(change, leaderless[0]);
+    if (Date.parse(change.state.events.gaps.at(-1)?.time ?? '') >= leaderless[0]) forgetAbsence(change);
     return false;
   },
-  onCatalogChange: (change, changes) => recordChanges(change, changes),
+  onCatalogChange(change, changes) {
+    if (change.gap !== null) forgetAbsence(change);
+    recordChanges(change, changes);
+  },
 });

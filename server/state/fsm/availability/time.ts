@@ -21,10 +21,16 @@ const spansMax = 1_000;
 
 /**
  * A span of time in which no leader was recording uptime. `isUndone` means that the span never existed: the
- * wall clock jumped over it and was later set back.
+ * wall clock jumped over it and was later set back. `isAbsence` means that the time has really passed while the
+ * servers were away, and that the agents can report afterwards what has happened in it.
  */
 const span = z
-  .object({ fromRecordedMs: z.int(), untilRecordedMs: z.int(), isUndone: z.boolean() })
+  .object({
+    fromRecordedMs: z.int(),
+    untilRecordedMs: z.int(),
+    isUndone: z.boolean(),
+    isAbsence: z.literal(true).exactOptional(),
+  })
   .readonly();
 export type UnrecordedSpan = z.infer<typeof span>;
 
@@ -113,7 +119,7 @@ function jumpBack(time: RecordTime, backMs: number, wallMs: number): RecordTime 
   const { fromRecordedMs, untilRecordedMs } = time.gaps[at]!;
   const undoneMs = Math.max(fromRecordedMs, untilRecordedMs - backMs);
   const parts = [
-    { fromRecordedMs, untilRecordedMs: undoneMs, isUndone: false },
+    { ...time.gaps[at]!, untilRecordedMs: undoneMs },
     { fromRecordedMs: undoneMs, untilRecordedMs, isUndone: true },
   ].filter((part) => part.fromRecordedMs < part.untilRecordedMs);
   return {
@@ -127,7 +133,7 @@ function jumpBack(time: RecordTime, backMs: number, wallMs: number): RecordTime 
  * Marks the time from `sinceRecordedMs` until now as a span in which no uptime was recorded, unless that time
  * is shorter than `toleranceMs`. `sinceRecordedMs` is on the clock of the uptime history.
  */
-export function withUnrecordedSpan(time: RecordTime, sinceRecordedMs: number): RecordTime {
+export function withUnrecordedSpan(time: RecordTime, sinceRecordedMs: number, isAbsence = false): RecordTime {
   if (time.nowRecordedMs - sinceRecordedMs < toleranceMs) return time;
   const keptRecordedMs = keptFromRecordedMs(time);
   const gaps = time.gaps.filter(({ untilRecordedMs }) => untilRecordedMs > keptRecordedMs);
@@ -137,14 +143,24 @@ export function withUnrecordedSpan(time: RecordTime, sinceRecordedMs: number): R
     last !== undefined && last.untilRecordedMs >= fromRecordedMs;
     last = gaps.at(-1)
   ) {
-    if (last.isUndone) {
+    if (last.isUndone || (last.isAbsence && !isAbsence)) {
       fromRecordedMs = last.untilRecordedMs;
+      break;
+    }
+    // The clock was set ahead just before the absence.
+    if (isAbsence && !last.isAbsence && last.fromRecordedMs < fromRecordedMs - toleranceMs) {
+      gaps[gaps.length - 1] = { ...last, untilRecordedMs: fromRecordedMs };
       break;
     }
     fromRecordedMs = Math.min(fromRecordedMs, last.fromRecordedMs);
     gaps.pop();
   }
-  gaps.push({ fromRecordedMs, untilRecordedMs: time.nowRecordedMs, isUndone: false });
+  gaps.push({
+    fromRecordedMs,
+    untilRecordedMs: time.nowRecordedMs,
+    isUndone: false,
+    ...(isAbsence && { isAbsence }),
+  });
   if (gaps.length > spansMax) {
     const lengths = gaps.map((each) => each.untilRecordedMs - each.fromRecordedMs);
     gaps.splice(lengths.indexOf(Math.min(...lengths)), 1);

@@ -60,7 +60,7 @@ const removedAtOnce = 32;
  * How long after a health change an agent may still be expected to report it. If the cluster was without a
  * leader, the time counts from the election of the new leader.
  */
-const lateMs = 10 * 60_000;
+export const lateMs = 10 * 60_000;
 
 /** Creates the uptime history of a service or node, starting at `fromRecordedMs` with no instances. */
 export function emptyTrack(fromRecordedMs: number): Track {

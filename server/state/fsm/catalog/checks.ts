@@ -79,11 +79,10 @@ function isSame(before: CheckRow, row: CheckRow): boolean {
  */
 export function putCheck(change: Change, input: CheckInput, meta: EventMeta, output: OutputPolicy): boolean {
   const before = change.catalog.check(input.node, input.id);
-  // A change may have waited in the journal. Other nodes than remote hosts get the time of the delivery.
-  const observedAt = change.catalog.node(input.node)?.remote && meta.ObservedAt;
+  const observedAt = ruleOf(change.state, changeTimeOf)(change, input.node, meta);
   const isRedefined = before !== undefined && !hasSameScope(before, input);
   const wasListed = isRedefined && isListed(change, before);
-  const isDifferent = writeCheck(change, input, output, observedAt || '');
+  const isDifferent = writeCheck(change, input, output, observedAt);
   if (isRedefined && isDifferent) {
     // A new status follows in an event of its own, with its output.
     const after = before.status === input.status ? input : { ...input, status: before.status, output: '' };
@@ -105,6 +104,11 @@ export function putCheck(change: Change, input: CheckInput, meta: EventMeta, out
     );
   }
   return isDifferent;
+}
+
+/** Returns the `lastChange` of a new status, or '' for the time of the command. A change may be reported late. */
+export function changeTimeOf(_change: Change, _node: string, { ObservedAt = '' }: EventMeta): string {
+  return ObservedAt;
 }
 
 /** A quick test that may answer false for equal values. A new result of an agent keeps the very same objects. */

@@ -12,7 +12,9 @@ import { afterParentMs } from '../../../../proto/schema/constants.ts';
 import { isHostDependency } from '../../../../proto/schema/kubernetes-nodes.ts';
 import type { Catalog } from '../../catalog/catalog.ts';
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
-import { hasEndlessMaintenance, maintenanceReason, plannedReason } from '../silences/maintenance.ts';
+import { type Health, healthOn, views } from '../../catalog/health.ts';
+import { hostFactsOf } from '../problems/host-facts.ts';
+import { maintenanceReason } from '../silences/maintenance.ts';
 import { isNodeDown, verdictAbout } from './link.ts';
 import {
   byStart,
@@ -163,22 +165,25 @@ function staleParentOf(
  * count: a certificate that expires soon must not hold back everything that depends on the node.
  */
 export function nodeFailures(walk: Walk, name: string): readonly Failure[] {
-  const { catalog } = walk.state;
-  if (isInMaintenance(walk, name, '')) return [{ node: name, check: '', maintenance: { service: '' } }];
-  const row = catalog.node(name);
+  const host = hostFactsOf(walk.state, name);
+  const health = healthOn(host, views.causes)('');
+  if (health.excuses.length > 0) return [{ node: name, check: '', maintenance: { service: '' } }];
+  const { row } = host;
   if (row === undefined) return [];
   if (!row.external || isSite(row)) return isNodeDown(walk, row) ? [{ node: name, check: '' }] : [];
-  const failed = catalog
-    .checksOf(name)
-    .find((check) => check.serviceId === '' && isDown(check) && affectsDiscovery(check));
-  return failed === undefined ? [] : [{ node: name, check: failed.id }];
+  const failure = failureOf(health);
+  return failure === undefined ? [] : [failure];
 }
 
-/** A pause does not count, because it says nothing about whether the target or cron job works. */
-function isInMaintenance({ state }: Walk, node: string, service: string): boolean {
-  if (maintenanceReason(state, node, service) === undefined) return false;
-  if (!hasEndlessMaintenance(state, node)) return true;
-  return plannedReason(state, node) !== undefined;
+/** Only a critical check counts. A parent whose check is stale or pending may well be up. */
+function failureOf({ own: { worst } }: Health): Failure | undefined {
+  return worst?.status === 'critical' ? { node: worst.node, check: worst.id } : undefined;
+}
+
+/** Whether a failure is the maintenance of a parent, or happens in any kind of maintenance. */
+export function isInMaintenance(state: CauseState, { node, check, maintenance }: Failure): boolean {
+  const service = state.catalog.check(node, check)?.serviceId ?? '';
+  return maintenance !== undefined || maintenanceReason(state, node, service) !== undefined;
 }
 
 /**
@@ -213,14 +218,14 @@ function serviceFailures(walk: Walk, name: string, onlyNode: string): readonly F
 function instanceFailures(walk: Walk, name: string, onlyNode: string): readonly Failure[] {
   const { catalog, absentNodes } = walk.state;
   const counts = (node: string) => onlyNode === '' || node === onlyNode;
-  const takesDown = (row: CheckRow) => isDown(row) && affectsDiscovery(row);
   const failures: Failure[] = [];
   for (const node of catalog.nodesWithService(name).filter(counts)) {
     const [nodeFailure] = nodeFailures(walk, node);
+    const healthOf = healthOn(hostFactsOf(walk.state, node), views.causes);
     for (const { id } of catalog.servicesOf(node).filter((service) => service.name === name)) {
-      const failed = catalog.checksOfService(node, id).find(takesDown);
-      const planned = isInMaintenance(walk, node, id) && { node, check: '', maintenance: { service: name } };
-      const failure = nodeFailure ?? (planned || (failed && { node, check: failed.id }));
+      const health = healthOf(id);
+      const planned = health.excuses.length > 0 && { node, check: '', maintenance: { service: name } };
+      const failure = nodeFailure ?? (planned || failureOf(health));
       if (failure === undefined) return [];
       failures.push(failure);
     }

@@ -31,6 +31,7 @@ import {
 } from '../silences/planned-suppression.ts';
 import { hostsOfSite, siteOf } from '../site-members.ts';
 import type { State } from '../state.ts';
+import { isInMaintenance } from './declared.ts';
 import { type Root, rootOf, waitOf } from './graph.ts';
 import { serversLink } from './link.ts';
 import { stoppedHostOf } from './member.ts';
@@ -78,15 +79,13 @@ export function holdingRootOf(
     silencedHosts(state).has(failure.node) &&
     failure.maintenance === undefined &&
     isSilencedByHost(state, named(failure), nowWallMs);
-  const isInMaintenance = (failure: Failure) =>
-    failure.maintenance !== undefined || maintenanceOf(state, named(failure)) !== null;
   const isPastMaintenanceLimit = (failure: Failure) =>
     lastedMs(subject) >= parentMaintenanceMsMax &&
     failure.node !== subject.node &&
     (state.catalog.node(failure.node)?.external !== true ||
       (hasEndlessMaintenance(state, failure.node) && runningPlan(state, failure.node) === undefined)) &&
     siteMaintenanceReason(state, siteOf(state, failure.node)) === undefined &&
-    isInMaintenance(failure);
+    isInMaintenance(state, failure);
   const isPlanned = (failure: Failure) =>
     failure.maintenance !== undefined ||
     (failure.node !== serversLink && plannedOfFailure(state, named(failure), nowWallMs) !== null);
@@ -103,7 +102,7 @@ export function holdingRootOf(
       failedWallMs: failedWallMsOf(times),
       nextRun: scheduleOf(state, child),
     };
-    return !!failed && hasOutlived(state, failed, failure) && !isInMaintenance(failure);
+    return !!failed && hasOutlived(state, failed, failure) && !isInMaintenance(state, failure);
   };
   const isIgnored = (failure: Failure, child: Failure) =>
     hasHostSilence(failure) ||

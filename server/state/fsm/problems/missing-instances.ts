@@ -5,9 +5,11 @@
  * that long.
  */
 
+import { healthOn, type View, views } from '../../catalog/health.ts';
 import type { CoreState } from '../core-state.ts';
 import { ruleOf } from '../former-rules.ts';
-import { isAbsentInMaintenance, siteMaintenanceReason } from '../silences/maintenance.ts';
+import { siteMaintenanceReason } from '../silences/maintenance.ts';
+import { ownFactsOf } from './host-facts.ts';
 import {
   type AbsentNode,
   isFailing,
@@ -38,7 +40,7 @@ export function missingInstances(state: State, name: string): MissingInstance[] 
   for (const absent of state.absentNodes.values()) {
     if (absent.missingClusterMs !== null) continue;
     for (const instance of absent.instances)
-      if (instance.subject.serviceName === name && !isAbsentInMaintenance(absent, instance.id))
+      if (instance.subject.serviceName === name && !isExcused(state, instance, views.problemsWhenMissing))
         found.push(instance);
   }
   return found.concat(ruleOf(state, stoppedInstances)(state, name));
@@ -60,11 +62,8 @@ export function stoppedInstances(state: State, name: string): MissingInstance[] 
     for (const instance of instances) {
       if (instance.subject.serviceName !== name) continue;
       if (isOftenOff(state, node)) break;
-      const site = catalog.node(node)?.remote?.site ?? '';
       hosts.add(node);
-      const isInMaintenance =
-        isAbsentInMaintenance(absent, instance.id) || siteMaintenanceReason(state, site) !== undefined;
-      if (missingClusterMs !== null && !isInMaintenance)
+      if (missingClusterMs !== null && !isExcused(state, instance, views.problemsWhenShutDown))
         found.push({ ...instance, stoppedClusterMs: missingClusterMs - missingAfterMs });
     }
   }
@@ -72,6 +71,11 @@ export function stoppedInstances(state: State, name: string): MissingInstance[] 
   const known = problems.get('')?.get(name);
   const hadSeveral = known?.ended === null && known.causes.length === 0 && (known.instances ?? 0) > 1;
   return hosts.size > 1 || hadSeveral ? found : [];
+}
+
+function isExcused(state: State, { node, id }: AbsentNode['instances'][number], view: View): boolean {
+  const siteReason = siteMaintenanceReason(state, state.catalog.node(node)?.remote?.site ?? '');
+  return healthOn({ ...ownFactsOf(state, node), siteReason }, view)(id).excuses.length > 0;
 }
 
 /**

@@ -7,7 +7,7 @@
  * Instances that are not registered yet get one minute.
  */
 import { startPeriodDefaultMs, stoppingMs } from '../../../../proto/schema/constants.ts';
-import { type Failure, fail, isNodeKey, momentOf, put } from './lifecycle.ts';
+import { type Failure, fail, isNodeKey, type Moment, put } from './lifecycle.ts';
 import { type Instances, neededOf, problemOf } from './service-instances.ts';
 import { endClusterMsOf, isStarting, startOf } from './start-period.ts';
 import { counted, isFailing, type ProblemChange, type ProblemRow } from './state.ts';
@@ -38,8 +38,8 @@ export function failWithStartPeriod(
   known: ProblemRow | undefined,
   instances: Instances,
   failure: Omit<Failure, 'start'>,
+  at: Moment,
 ): void {
-  const at = momentOf(change);
   const current = known !== undefined && isFailing(known) ? counted(known, at.clusterMs) : undefined;
   // Detect that the service was down because of a failed or missing node, and that this node is back. The
   // service then gets a new start period, because the checks on that node need time for their first results.

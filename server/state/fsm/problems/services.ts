@@ -7,16 +7,18 @@
 import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import { isInReboot } from '../../../../proto/schema/consul-status.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { shownCheckName } from '../../../../proto/wording/plain-words.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
 import { causeFields } from '../cause-fields.ts';
 import { ruleOf } from '../former-rules.ts';
 import { causesAmongBlockers } from './dependent-blockers.ts';
-import { end, momentOf, pause, put } from './lifecycle.ts';
+import { end, type Moment, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';
 import { hasEnoughInstances, type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
 import { failWithStartPeriod } from './service-start-period.ts';
-import { counted, type ProblemChange, type ProblemRow } from './state.ts';
+import { causeOf } from './service-times.ts';
+import { counted, isFailing, type ProblemChange, type ProblemRow } from './state.ts';
 import { serviceSubject } from './subject.ts';
 
 /**
@@ -47,7 +49,8 @@ export function isRebooting({ blockers }: Instance): boolean {
  */
 export function updateService(change: ProblemChange, name: string): void {
   const { state } = change;
-  const known = state.problems.get('')?.get(name);
+  const stored = state.problems.get('')?.get(name);
+  const known = stored && withEarlierCause(change, stored);
   // The usual case: the service is no problem, and one instance in service discovery is enough for it.
   if (known?.ended !== null && hasEnoughInstances(change, name)) return;
   const instances = instancesOf(change, name);
@@ -77,13 +80,59 @@ export function updateService(change: ProblemChange, name: string): void {
   const isRepaired = up.size >= needed;
   if (wasBad && isRepaired && waitForChecks(change, known, instances)) return;
   if (isRepaired) state.removedInstances.delete(name);
-  if (minimums.size > 0 && (wasBad ? isRepaired : isBad)) {
+  const hasTurned = wasBad ? isRepaired : isBad;
+  const cause = hasTurned ? ruleOf(state, causeOf)(change, name, change.wallMs, () => instances) : undefined;
+  // A report that arrives late can contradict an earlier one, but the times of a problem never go back.
+  const wallMs = cause && Math.min(change.wallMs, Math.max(cause.wallMs, known ? lastTurnWallMs(known) : 0));
+  if (minimums.size > 0 && hasTurned) {
     const [From, To] = isBad ? ['passing', 'critical'] : ['critical', 'passing'];
-    change.emit({ Kind: 'service.changed', Service: name, ServiceName: name, From, To, Output: summary });
+    const observed = wallMs && { ObservedAt: isoTime(wallMs) };
+    change.emit({
+      Kind: 'service.changed',
+      Service: name,
+      ServiceName: name,
+      From,
+      To,
+      Output: summary,
+      ...observed,
+    });
   }
-  if (isBad) failService(change, known, instances, summary);
-  else if (isRepaired) end(change, known, momentOf(change), 'passing', summary);
-  else pause(change, known, 'pending', momentOf(change));
+  const at = { ...momentOf(change), ...(wallMs && { wallMs }) };
+  if (isBad) failService(change, known, instances, summary, at);
+  else if (isRepaired) end(change, known, at, 'passing', summary);
+  else pause(change, known, 'pending', at);
+  const row = state.problems.get('')!.get(name)!;
+  const isLate = cause?.isLate ?? false;
+  if (hasTurned && isLate !== (row.isLate ?? false)) put(change, { ...row, isLate });
+}
+
+/** Returns when the problem last began, was reopened or ended, in Unix milliseconds. */
+function lastTurnWallMs({ ended, reopenedWallMs, sinceWallMs }: ProblemRow): number {
+  return ended?.atWallMs ?? reopenedWallMs ?? sinceWallMs;
+}
+
+/**
+ * Moves the beginning or the end of a problem back if a further late report shows that it was earlier. For
+ * example, the first agent to report a recovery need not have been the first to recover. Returns the problem.
+ */
+function withEarlierCause(change: ProblemChange, row: ProblemRow): ProblemRow {
+  const { serviceName: name } = row.subject;
+  const { ended } = row;
+  const isFirstFailure = isFailing(row) && row.reopenedWallMs === undefined;
+  if (!row.isLate || !(isFirstFailure || ended?.status === 'passing')) return row;
+  const cause = causeOf(change, name, lastTurnWallMs(row), () => {
+    const instances = instancesOf(change, name);
+    if (instances === undefined) return undefined;
+    const { up, down, minimums } = instances;
+    // Without `min_passing`, a problem began with the last instance to fail, and that has reported already.
+    const mayMove = ended !== null || (minimums.size > 0 && down.size <= nodesMax);
+    return mayMove && up.size >= neededOf(instances) === (ended !== null) ? instances : undefined;
+  });
+  if (cause === undefined) return row;
+  const { wallMs } = cause;
+  if (ended === null) return put(change, { ...row, sinceWallMs: wallMs, criticalSinceWallMs: wallMs });
+  const atWallMs = Math.max(wallMs, lastTurnWallMs({ ...row, ended: null }));
+  return put(change, { ...row, ended: { ...ended, atWallMs } });
 }
 
 /**
@@ -121,6 +170,7 @@ function failService(
   known: ProblemRow | undefined,
   instances: Instances,
   summary: string,
+  at: Moment,
 ): void {
   const down = firstOf(instances.down);
   const causesOf = (instance: Instance) =>
@@ -162,17 +212,23 @@ function failService(
     (known?.ended === null && known.instances) ||
     instances.up.size + instances.down.size + instances.maintenance.size;
   const kind = instances.up.size > 0 ? 'too-few-instances' : 'no-instance';
-  failWithStartPeriod(change, known, instances, {
-    subject,
-    status: 'critical',
-    output: lines.join('\n'),
-    ...ruleOf(change.state, causeFields)({ resultCause: { kind } }),
-    causes,
-    instances: Math.max(
-      initialCount,
-      stopped.length > 0 ? instances.maintenance.size + onMissingHosts.length : 0,
-    ),
-  });
+  failWithStartPeriod(
+    change,
+    known,
+    instances,
+    {
+      subject,
+      status: 'critical',
+      output: lines.join('\n'),
+      ...ruleOf(change.state, causeFields)({ resultCause: { kind } }),
+      causes,
+      instances: Math.max(
+        initialCount,
+        stopped.length > 0 ? instances.maintenance.size + onMissingHosts.length : 0,
+      ),
+    },
+    at,
+  );
 }
 
 /**

@@ -100,6 +100,8 @@ export const problemRow = z.object({
    * checks of a host that is shut down.
    */
   fleetCheck: z.string().optional(),
+  /** Set if the servers have learned late that a service has failed, or that it has recovered. */
+  isLate: z.boolean().optional(),
   /** See `failedInSilenceOrMaintenance`. */
   isMarked: z.boolean(),
   causes: names,

@@ -1,6 +1,7 @@
 /** Finds the maintenance that applies to a node or a service instance. */
-import { nodeMaintenance, serviceMaintenancePrefix } from '../../../../proto/schema/constants.ts';
+import { nodeMaintenance } from '../../../../proto/schema/constants.ts';
 import type { ByNode } from '../../catalog/by-node.ts';
+import { excusesOf, type MaintenanceFacts } from '../../catalog/excuses.ts';
 import { type MemberState, siteOf } from '../site-members.ts';
 
 interface AbsentNode {
@@ -44,13 +45,17 @@ export function maintenanceReason(
   node: string,
   service: string,
 ): string | undefined {
-  const { catalog, absentNodes } = state;
-  const reasonOf = (id: string) => catalog.check(node, id)?.notes ?? absentNodes.get(node)?.maintenance[id];
-  return (
-    reasonOf(nodeMaintenance) ??
-    (service === '' ? undefined : reasonOf(serviceMaintenancePrefix + service)) ??
-    plannedReason(state, node)
-  );
+  return excusesOf(maintenanceFactsOf(state, node), service)[0]?.reason;
+}
+
+export function maintenanceFactsOf(state: MaintenanceState, node: string): MaintenanceFacts {
+  return {
+    notPassing: state.catalog.nodeHealth.notPassingById(node),
+    isPaused: hasEndlessMaintenance(state, node),
+    modesAtShutdown: state.absentNodes.get(node)?.maintenance,
+    planReason: runningPlan(state, node)?.reason,
+    siteReason: siteMaintenanceReason(state, siteOf(state, node)),
+  };
 }
 
 /** Whether a target or cron job is in maintenance without an end. `isPaused` says whether it is paused. */
@@ -70,9 +75,4 @@ export function siteMaintenanceReason(
   site: string,
 ): string | undefined {
   return catalog.check(site, nodeMaintenance)?.notes;
-}
-
-/** Whether a host that is expected back is in maintenance, or its service instance with this id is. */
-export function isAbsentInMaintenance({ maintenance }: AbsentNode, service: string): boolean {
-  return nodeMaintenance in maintenance || serviceMaintenancePrefix + service in maintenance;
 }

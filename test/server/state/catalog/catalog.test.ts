@@ -3,6 +3,7 @@ import type { CheckRow } from '../../../../proto/schema/catalog.ts';
 import { Catalog } from '../../../../server/state/catalog/catalog.ts';
 import { dataSize } from '../../../../server/state/catalog/data-size.ts';
 import { healthOfParts } from '../../../../server/state/fsm/availability/health.ts';
+import { emptyState } from '../../../../server/state/fsm/state.ts';
 import { serviceOf } from '../../fsm-harness.ts';
 
 function nodeOf(name: string, id: string, index: number) {
@@ -53,7 +54,7 @@ function shopCatalog(): Catalog {
 }
 
 function healthOfShop(catalog: Catalog) {
-  return healthOfParts(catalog, catalog.node('web-1')!)[1]!.health;
+  return healthOfParts({ ...emptyState('log'), catalog }, catalog.node('web-1')!)[1]!.health;
 }
 
 test('a node is found by its current node id', () => {

@@ -1,0 +1,23 @@
+/** What level 9 has changed in the health of instances, and in the times at which it changes. */
+import { factsOfUnseenHost } from '../fsm/availability/health.ts';
+import { withAbsence } from '../fsm/availability/record.ts';
+import { withUnrecordedSpan } from '../fsm/availability/time.ts';
+import { changeTimeOf } from '../fsm/catalog/checks.ts';
+import { hostFactsOf } from '../fsm/problems/host-facts.ts';
+import { causeOf } from '../fsm/problems/service-times.ts';
+import { type StepPart, was } from './step.ts';
+
+export const health: StepPart = {
+  formerRules: [
+    // After a restore, a host that was shut down in maintenance mode counted as down.
+    was(factsOfUnseenHost, (state, node) => ({ ...hostFactsOf(state, node), modesAtShutdown: undefined })),
+    // Only the checks of remote hosts kept the time of their observation.
+    was(changeTimeOf, ({ catalog }, node, { ObservedAt = '' }) =>
+      catalog.node(node)?.remote ? ObservedAt : '',
+    ),
+    // The problem of a service began and ended when the servers learned of its cause.
+    was(causeOf, () => undefined),
+    // An absence of the servers was unknown even for what stayed down. The earlier ones remain so.
+    was(withAbsence, (time, sinceRecordedMs) => withUnrecordedSpan(time, sinceRecordedMs)),
+  ],
+};
