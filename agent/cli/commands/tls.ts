@@ -3,11 +3,11 @@
  * configuration.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { access, readFile, writeFile } from 'node:fs/promises';
+import { access, readFile, rm, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import { messageOf } from '../../../proto/errors.ts';
+import { fullDiskText, messageOf } from '../../../proto/errors.ts';
 import { serverNameOf } from '../../../proto/rpc/tls.ts';
 import {
   type CertificateAuthority,
@@ -123,10 +123,15 @@ async function exists(path: string): Promise<boolean> {
  * get no more certificates.
  */
 async function write(io: Io, names: { cert: string; key: string }, pair: KeyPair): Promise<void> {
+  const begun = [names.key];
   try {
     await writeFile(names.key, pair.key, { flag: 'wx', mode: 0o600 });
+    begun.push(names.cert);
     await writeFile(names.cert, pair.cert, { flag: 'wx', mode: 0o644 });
   } catch (error) {
+    // A full disk leaves an empty file, which would make the next attempt fail. A file that was there
+    // before causes another error.
+    if (fullDiskText(error)) for (const path of begun) await rm(path, { force: true });
     throw new Exit(exitFailed, `cannot write: ${messageOf(error)}`);
   }
   await io.print(`Wrote ${names.cert}\nWrote ${names.key} (private key)\n`);
