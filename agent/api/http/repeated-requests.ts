@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { type ErrorCode, ExpectedError, isExpected } from '../../../proto/errors.ts';
 import { estimateBytes } from '../../../proto/runtime/slices/size.ts';
-import { secretOf } from './access/authorize.ts';
+import { secretOf } from './access/secret.ts';
 import { EncodedJson, JsonBody } from './json/json-body.ts';
 import type { ApiRequest } from './request.ts';
 import type { ApiResponse } from './response.ts';

@@ -5,17 +5,7 @@ import { withToken } from '../../../link/servers/with-token.ts';
 import type { HttpContext } from '../context.ts';
 import { ApiRequest, type RequestParts } from '../request.ts';
 import type { RouteContext } from '../route.ts';
-
-/**
- * Returns the ACL token of a request, looking in Consul's order: `?token`, `X-Consul-Token`, then
- * `Authorization: Bearer`. `Authorization: Basic` is not treated as a token, because Prometheus always sends
- * that header.
- */
-export function secretOf({ query, headers }: Pick<ApiRequest, 'query' | 'headers'>): string {
-  const header = headers['x-consul-token'];
-  const [, bearer = ''] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
-  return query.get('token') || (typeof header === 'string' ? header.trim() : '') || bearer;
-}
+import { secretOf } from './secret.ts';
 
 /**
  * Looks up the rights of the request's ACL token. Rejects with TOKEN_UNKNOWN for an unknown token, even if

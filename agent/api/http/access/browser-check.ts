@@ -16,7 +16,7 @@ import type { HttpsCertificates } from '../../../config/https-certificates.ts';
 import type { HttpContext } from '../context.ts';
 import type { RequestTarget } from '../request.ts';
 import type { Route } from '../route.ts';
-import { secretOf } from './authorize.ts';
+import { secretOf } from './secret.ts';
 
 type Context = Pick<HttpContext, 'config' | 'acl' | 'httpsCertificates' | 'appliedPageUrl'>;
 

@@ -1,7 +1,7 @@
 import { isOnlyEditor } from '../../../../proto/acl/editor.ts';
 import type { ApiRequest } from '../request.ts';
 import type { RouteContext } from '../route.ts';
-import { secretOf } from './authorize.ts';
+import { secretOf } from './secret.ts';
 
 /**
  * Returns the name of the person whose token came with the request, or '' if the request has no personal

@@ -13,7 +13,7 @@ import { reportDelayMsMax, reportedLengthMax } from '../../../../proto/schema/co
 import { hasSecretForm } from '../../../../proto/secrets/own-secrets.ts';
 import { type Redact, redactor } from '../../../../proto/secrets/redact.ts';
 import type { CronReport } from '../../../local/applied/cron-reports.ts';
-import { secretOf } from '../access/authorize.ts';
+import { secretOf } from '../access/secret.ts';
 import { paced } from '../body.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, text } from '../response.ts';

@@ -5,7 +5,7 @@ import { ExpectedError } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
 import type { AclAuthMethod, AclBindingRule } from '../../../../proto/schema/acl.ts';
 import { formatDuration } from '../../../../proto/time/duration.ts';
-import { secretOf } from '../access/authorize.ts';
+import { secretOf } from '../access/secret.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json } from '../response.ts';
 import { defineRoutes, type RouteContext } from '../route.ts';

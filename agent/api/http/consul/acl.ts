@@ -12,7 +12,7 @@ import { runSliced } from '../../../../proto/runtime/slices/scheduler.ts';
 import type { TokenInput } from '../../../../proto/schema/acl.ts';
 import type { AclCommand } from '../../../../proto/schema/command.ts';
 import { makeSecret } from '../../../../proto/secrets/own-secrets.ts';
-import { secretOf } from '../access/authorize.ts';
+import { secretOf } from '../access/secret.ts';
 import { error500, rethrowAs500 } from '../consul-errors.ts';
 import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, empty, json } from '../response.ts';

@@ -11,7 +11,7 @@ import { plainMessage } from '../../../../proto/wording/plain-words.ts';
 import type { Member } from '../../../gossip/core/membership.ts';
 import { serverAddressFromTags } from '../../../gossip/runtime/member-tags.ts';
 import { withToken } from '../../../link/servers/with-token.ts';
-import { secretOf } from '../access/authorize.ts';
+import { secretOf } from '../access/secret.ts';
 import { userNameOf } from '../access/user-name.ts';
 import type { ApiRequest } from '../request.ts';
 import { json } from '../response.ts';

@@ -1,6 +1,6 @@
 /** Asks every route of a real agent without a token, and with one. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { secretOf } from '../../../../../agent/api/http/access/authorize.ts';
+import { secretOf } from '../../../../../agent/api/http/access/secret.ts';
 import { allRoutes } from '../../../../../agent/api/http/routes.ts';
 import type { RouteAccess } from '../../../../../proto/schema/api/operation.ts';
 import { AgentHarness, type Answer } from '../../../agent-harness.ts';
