@@ -26,20 +26,14 @@ export function planPageEdit(state: Readonly<State>, json: string) {
       throw conflict(`status_page.${key} belongs to a file: change that file, and run \`rollcall apply\``);
   for (const [key, value] of Object.entries(Seen))
     if (!isDeepStrictEqual(before[key] ?? null, value))
-      throw conflict(`somebody else has changed status_page.${key} in the meantime`);
+      throw conflict(`somebody else has changed the ${key} of the status page in the meantime`);
   const message = abbreviationError(Values.timezone);
   if (message !== null) throw invalidFields([{ path: ['timezone'], message }]);
   const kept = Object.entries({ ...stored, ...Values }).filter(([, value]) => value !== null);
   const page = parsed(parseUntrusted(appliedPageSchema, Object.fromEntries(kept)));
-  for (const { node, name } of page.groups?.flatMap(({ services }) => services) ?? []) {
-    if (node === undefined || entriesOfNode(stored, node).length > 0) continue;
-    const row = state.catalog.node(node);
-    const refuse = (message: string) => invalidFields([{ path: ['groups'], message }]);
-    if (row === undefined) throw refuse(`there is nothing with the name "${node}"`);
-    // The page makes the name of a website from its address.
-    if (state.applied.targets.get(node)?.isFromPage && !row.title && !name)
-      throw refuse(`"${node}" has no title, so its entry needs a name for customers`);
-  }
+  for (const { node } of page.groups?.flatMap(({ services }) => services) ?? [])
+    if (node !== undefined && entriesOfNode(stored, node).length === 0 && !state.catalog.node(node))
+      throw invalidFields([{ path: ['groups'], message: `there is nothing with the name "${node}"` }]);
   const statusKeys = Object.keys(page).filter((key) => key in Values || state.statusKeysOfPage.includes(key));
   const changes = pageChanges(state, page, statusKeys);
   return { statusPage: sourceOfPage(page), statusKeys, changes };

@@ -60,6 +60,7 @@ import {
 } from './editor-access.ts';
 import { followTimezoneNow } from './follow-timezone-now.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
+import { requireNoNewAddress } from './public-names.ts';
 import { servedPage } from './status-settings.ts';
 import { testChanges } from './test-changes.ts';
 import { testTarget } from './test-target.ts';
@@ -107,6 +108,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
         params.isForPage,
         timezone,
       );
+      const ofNames = requireNoNewAddress(fsm.state, plan, page);
       const unknownOnPage = await runSliced(
         context.clock,
         findUnknownNames(fsm.state, plan, 'status_page.groups', page.names),
@@ -134,6 +136,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
           ...takeoverWarnings(fsm.state, plan),
           ...replacementWarnings([...changes, ...notify.changes, ...page.changes]),
           ...page.warnings,
+          ...ofNames,
           ...restrictionWarnings(plan),
           ...returnWarnings(fsm.state, plan.changed, wallMs),
           ...(prune && editor !== null ? unprunedWarnings(fsm.state, plan) : []),
@@ -230,6 +233,7 @@ export const appliedMethods = defineMethods(appliedRpc, {
       requireRemovable(plan.removed, editor);
       requireUnexposed(fsm.state, plan, editor);
       warnings.push(
+        ...requireNoNewAddress(fsm.state, plan),
         ...stillPublishedWarnings(fsm.state.appliedStatusPage, plan, fsm.state.statusKeysOfPage),
         ...dependentWarnings(fsm.state, plan, request.caller.access()),
         ...(await lossesOf(plan, request)),

@@ -35,6 +35,7 @@ import {
   sourceFor,
 } from './editor-access.ts';
 import { proposeUnlessRefused } from './propose-unless-refused.ts';
+import { findNameMistakes, requireNoNewAddress } from './public-names.ts';
 
 // A second attempt would report a conflict with the first one.
 const write = { access: editors, ...leaderRead, idempotency: 'notIdempotent' } as const;
@@ -85,6 +86,9 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       const exposure = findExposure(state, plan);
       if (exposure !== null && (author.isEditor || exposure.key === 'title'))
         throw invalidFields([{ path: [exposure.key], message: exposure.message }]);
+      const { address, twin } = findNameMistakes(state, plan);
+      const ofTitle = address ?? twin;
+      if (ofTitle !== undefined) throw invalidFields([{ path: ['title'], message: ofTitle }]);
       const questions = await runSliced(context.clock, findQuestions(state, plan.given[0]!));
       const losses = [...questions, ...(await lossesOf(plan, request))];
       const effects = await runSliced(context.clock, effectsOf(state, plan));
@@ -112,6 +116,7 @@ export const definitionMethods = defineMethods(definitionsRpc, {
       requireRemovable([row], editorOf(request));
       const plan = { after: fsm.state.appliedRevision, given: [], changed: [], removed: [row] };
       requireUnexposed(fsm.state, plan, editorOf(request));
+      requireNoNewAddress(fsm.state, plan);
       await raftNode.propose(editCommand(plan, seen, authorOf(request, by), request.context.datacenter));
       return {};
     },

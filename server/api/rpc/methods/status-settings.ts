@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { statusSettingsRpc } from '../../../../proto/schema/rpc/status-settings.ts';
 import type { AppliedPage } from '../../../../proto/schema/status-page-settings.ts';
+import { invalidFields } from '../../../leader/applied/edit-plan.ts';
 import { commandOf } from '../../../leader/applied/plan.ts';
 import { planPageEdit } from '../../../leader/applied/status-page-edit.ts';
 import { storedPage } from '../../../state/fsm/applied/state.ts';
@@ -9,6 +10,7 @@ import type { State } from '../../../state/fsm/state.ts';
 import { defineMethods, leaderRead } from '../method.ts';
 import { authorOf } from './definitions.ts';
 import { readers } from './editor-access.ts';
+import { findNameMistakes } from './public-names.ts';
 
 export const statusSettingsMethods = defineMethods(statusSettingsRpc, {
   'statusPage.read': {
@@ -30,6 +32,10 @@ export const statusSettingsMethods = defineMethods(statusSettingsRpc, {
       if (changes.length === 0) return {};
       const author = authorOf(request, by);
       const plan = { after: fsm.state.appliedRevision, given: [], changed: [], removed: [] };
+      const block = { source: page.statusPage, statusKeys: page.statusKeys };
+      const { address, twin } = findNameMistakes(fsm.state, plan, block);
+      const message = address ?? twin;
+      if (message !== undefined) throw invalidFields([{ path: ['groups'], message }]);
       const command = commandOf(plan, author, request.context.datacenter, undefined, changes);
       const owners = { author: { by: author.by, marks: [] }, fromPage: [], toPage: [] };
       await raftNode.propose({ kind: 'definitions.store', ...command, ...owners, ...page });

@@ -72,6 +72,16 @@ test('a published website keeps a title, and work on the host at its address can
     Definition,
   });
   expect(refused.json()).toMatchObject({ Errors: [{ Path: ['title'] }] });
+  const address = { ...Definition, name: '127.0.0.1-1' };
+  const apply = (body: object) => agent.request('PUT', '/v1/apply', body);
+  const services = [{ node: 'shop' }, { node: address.name }];
+  await apply({
+    targets: [{ ...address, title: 'Blog' }],
+    status_page: { groups: [{ name: 'Web', services }] },
+  });
+  expect((await apply({ targets: [address] })).text).toContain('customers would see the address');
+  expect((await agent.request('DELETE', `/v1/apply?kind=targets&name=${address.name}`)).status).toBe(400);
+  expect((await apply({ targets: [address], status_page: { groups } })).status).toBe(200);
   const affected = async () => (await agent.request('GET', '/v1/status/affected/web-1')).json();
   await expect.poll(affected, { timeout: 60_000 }).toEqual({ Entries: ['Shop'] });
 });
