@@ -5,6 +5,7 @@
 
 import type { SavedToken } from '../../agent/api/acl/saved-rights.ts';
 import type { SavedFeeds } from '../../agent/api/http/ui/feed-entries.ts';
+import type { SavedPage } from '../../agent/api/http/ui/saved-page.ts';
 import type { SavedAddress } from '../../agent/config/address/choose-address.ts';
 import type { AclTokens } from '../../agent/config/agent-config.ts';
 import type { SavedRotation } from '../../agent/gossip/runtime/key-rotation.ts';
@@ -82,6 +83,7 @@ export interface Formats extends RaftCommands, RpcMethods {
   'file local/checks.state.json': readonly SavedCheck[];
   'file local/cron-reports.state.json': SavedCronReports;
   'file local/feeds.state.json': SavedFeeds;
+  'file local/status-page.state.json': SavedPage;
   'file local/key-rotation.state.json': SavedRotation | null;
   'file local/maintenance.state.json': SavedMaintenance;
   'file local/repairs.state.json': readonly SavedRepair[];

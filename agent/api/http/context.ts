@@ -23,6 +23,7 @@ import type { AgentLogger } from '../../logger.ts';
 import type { AccessControl } from '../acl/access-control.ts';
 import type { AgentTokens } from '../acl/agent-tokens.ts';
 import type { SavedFeeds } from './ui/feed-entries.ts';
+import type { SavedPage } from './ui/saved-page.ts';
 
 export interface AgentFacts {
   readonly node: string;
@@ -87,6 +88,7 @@ export interface HttpContext {
   readonly repairs: Pick<Repairs, 'begin' | 'end' | 'overdueAttemptOf'>;
   readonly cronReports: Pick<CronReports, 'submit'>;
   readonly savedFeeds: Pick<StoredValue<SavedFeeds>, 'read' | 'write'>;
+  readonly savedPage: Pick<StoredValue<SavedPage>, 'read' | 'write'>;
   /** Returns the state of this agent's connections to the servers. Null on a server. */
   linkStatus(): LinkStatus | null;
   syncStatus(): SyncStatus;

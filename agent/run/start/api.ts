@@ -101,6 +101,7 @@ function httpContext(
     repairs: local.repairs,
     cronReports,
     savedFeeds: local.store.value('feeds'),
+    savedPage: local.store.value('status-page'),
     onBug,
     facts: {
       node: nodeName,
@@ -167,6 +168,12 @@ async function startHttpServers(
     readOnly: true,
     statusPage: true,
   });
+  if (ports.statusPage === -1) return;
+  const { keepPageSaved } = await import('../../api/http/ui/status-page.ts');
+  const saving = new AbortController();
+  void keepPageSaved(context, saving.signal);
+  // The stop does not wait for the task, because its request hangs while no server answers.
+  running.onStop(() => saving.abort());
 }
 
 /**

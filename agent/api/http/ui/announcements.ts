@@ -3,6 +3,7 @@ import { isExpected } from '../../../../proto/errors.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { type StatusPageConfig, withAppliedPage } from '../../../config/status-page-config.ts';
+import type { HttpContext } from '../context.ts';
 import type { RouteContext } from '../route.ts';
 import { announcementIdPrefix } from './feed-entries.ts';
 
@@ -24,7 +25,7 @@ export async function entriesAffectedBy(
  * Returns the running or next time of each announced maintenance, as notices of the page, or undefined if no
  * server has answered. With `withPast`, the last time that has ended within a week is among them.
  */
-export async function announcedNotices(page: StatusPageConfig, { rpc }: RouteContext, withPast: boolean) {
+export async function announcedNotices(page: StatusPageConfig, { rpc }: HttpContext, withPast: boolean) {
   const entries = entriesOf(page);
   const answer = await rpc
     .call('maintenance.announced', { entries, withPast }, { timeoutMs })

@@ -1,35 +1,28 @@
 /** Reads the applied `status_page` and the posted notices from the servers, for the visitors of the page. */
 import { isExpected } from '../../../../proto/errors.ts';
-import type { Notice } from '../../../../proto/schema/status-page.ts';
-import type { RouteContext } from '../route.ts';
+import type { HttpContext } from '../context.ts';
+import { type ServedPage, savePage } from './saved-page.ts';
 
 /** How long all visitors share one answer, so that more visitors do not add load on the servers. */
 const sharedMs = 1_000;
 const timeoutMs = 3_000;
 
-export interface AppliedSource {
-  /** The JSON of the block, or '' if none is applied. */
-  readonly source: string;
-  /** The logo of the block, which is not in `source`. */
-  readonly logo?: string | undefined;
-  readonly logoId?: string;
-  readonly notices: readonly Notice[];
-  /** The time zone of the cluster. */
-  readonly timezone?: string;
+export interface AppliedSource extends ServedPage {
   /** Changes when `source`, `notices` or `timezone` does. */
   readonly version: string;
-  /** True if no server with a current state has answered. The other fields are then those of the last answer. */
+  /** True if no server with a current state has answered. The other fields are then those of the saved copy. */
   readonly isStale: boolean;
 }
 
-export const nothingApplied: AppliedSource = { source: '', notices: [], version: '', isStale: false };
+const nothingServed: ServedPage = { source: '', notices: [] };
+export const nothingApplied: AppliedSource = { ...nothingServed, version: '', isStale: false };
 
 export class AppliedPageReader {
   #last = nothingApplied;
   #expiresMs = Number.NEGATIVE_INFINITY;
   #reading: Promise<AppliedSource> | null = null;
 
-  async read(context: RouteContext): Promise<AppliedSource> {
+  async read(context: HttpContext): Promise<AppliedSource> {
     if (context.clock.nowMs() < this.#expiresMs) return this.#last;
     this.#reading ??= this.#ask(context).finally(() => {
       this.#reading = null;
@@ -38,22 +31,22 @@ export class AppliedPageReader {
     return this.#reading;
   }
 
-  async #ask({ rpc, config }: RouteContext): Promise<AppliedSource> {
+  async #ask(context: HttpContext): Promise<AppliedSource> {
+    const { rpc, config, savedPage } = context;
+    let served = savedPage.read()?.served ?? nothingServed;
+    let isStale = false;
     try {
-      const params = { node: config().nodeName, logoId: this.#last.logoId ?? '' };
-      const { logo = this.#last.logo, ...answer } = await rpc.call('fleet.statusPage', params, { timeoutMs });
-      this.#last = {
-        notices: [],
-        ...answer,
-        logo: answer.logoId && logo,
-        version: JSON.stringify(answer),
-        isStale: false,
-      };
+      const params = { node: config().nodeName, logoId: served.logoId ?? '' };
+      const { logo = served.logo, ...answer } = await rpc.call('fleet.statusPage', params, { timeoutMs });
+      served = { notices: [], ...answer, ...(answer.logoId && { logo }) };
     } catch (error) {
       if (!isExpected(error)) throw error;
       // A remote agent may not call this method.
-      this.#last = error.code === 'PERMISSION_DENIED' ? nothingApplied : { ...this.#last, isStale: true };
+      if (error.code === 'PERMISSION_DENIED') served = nothingServed;
+      else isStale = true;
     }
+    if (!isStale) savePage(context, () => ({ served }));
+    this.#last = { ...served, version: JSON.stringify({ ...served, logo: undefined }), isStale };
     return this.#last;
   }
 }

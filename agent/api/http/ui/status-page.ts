@@ -7,8 +7,10 @@ import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { ExpectedError, isExpected } from '../../../../proto/errors.ts';
 import { lazyImport } from '../../../../proto/runtime/lazy-import.ts';
+import { every } from '../../../../proto/runtime/tasks/tasks.ts';
 import type { Availability, StatusPage } from '../../../../proto/schema/status-page.ts';
 import { readLogo } from '../../../../proto/status-page/logo.ts';
+import { looksLikeAddress } from '../../../../proto/status-page/published-nodes.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { Calendar } from '../../../../proto/time/period.ts';
 import {
@@ -18,6 +20,7 @@ import {
   type ZonedPage,
 } from '../../../config/status-page-config.ts';
 import { ResponseCache } from '../consul/response-cache.ts';
+import type { HttpContext } from '../context.ts';
 import { type Days, daysSince, readAvailability } from '../events/history.ts';
 import { compress } from '../json/json-body.ts';
 import type { ApiRequest } from '../request.ts';
@@ -28,9 +31,11 @@ import { announcedNotices } from './announcements.ts';
 import { AppliedPageReader, type AppliedSource, nothingApplied } from './applied-page-reader.ts';
 import { feedEntries, type SavedFeeds } from './feed-entries.ts';
 import { NoticeList } from './notice-list.ts';
+import { type PageOrigin, savePage } from './saved-page.ts';
 
 const daysShown = 90;
 const timeoutMs = 3_000;
+const saveIntervalMs = 10_000;
 
 const forAnyone = { access: 'anyone', anyHost: true } as const;
 
@@ -89,17 +94,23 @@ export function statusListenerRoutes(): Routes {
   };
 }
 
+/** Keeps the saved copy current without visitors, because they often come only when something is down. */
+export function keepPageSaved(context: HttpContext, signal: AbortSignal): Promise<void> {
+  return every({ clock: context.clock, signal, intervalMs: saveIntervalMs }, async () => {
+    const applied = await sharedBy(context).reader.read(context);
+    await readNotices(configOf(context, applied), context, applied);
+  }).catch((error: unknown) => context.onBug(error, '/status'));
+}
+
 /** What the visitors of one listener share, so that more visitors do not add load. */
 interface Shared {
   readonly reader: AppliedPageReader;
   readonly notices: NoticeList;
-  /** The titles of the last answer, by node, so that the page shows no internal name while there is no leader. */
-  titles?: ReadonlyMap<string, string>;
   feed?: { readonly endMs: number; readonly body: Promise<{ plain: Buffer; gzipped: Buffer }> };
 }
-const listeners = new WeakMap<RouteContext, Shared>();
+const listeners = new WeakMap<HttpContext, Shared>();
 
-function sharedBy(context: RouteContext): Shared {
+function sharedBy(context: HttpContext): Shared {
   if (!listeners.has(context))
     listeners.set(context, { reader: new AppliedPageReader(), notices: new NoticeList() });
   return listeners.get(context)!;
@@ -126,11 +137,16 @@ async function data(context: RouteContext, applied: AppliedSource): Promise<ApiR
   requirePage(context, applied);
   const { source, version, isStale } = applied;
   const inFiles = context.config().statusPage;
+  // A page without entries and notices would look as if there were nothing to report.
+  if (isStale && source === '' && inFiles === null)
+    throw new ExpectedError('NO_LEADER', 'The status page cannot be loaded, because no server answers.');
   const cache = caches.getOrInsertComputed(inFiles ?? context, () => new ResponseCache(context.clock));
-  const key = `${source === '' ? 'files' : 'applied'}${isStale ? ' stale' : ''}`;
+  const key = `${originOf(applied)}${isStale ? ' stale' : ''}`;
   const read = () => readPage(context, applied);
   return json<StatusPage>(await cache.get(key, version, read), { 'Cache-Control': 'no-cache' });
 }
+
+const originOf = ({ source }: AppliedSource): PageOrigin => (source === '' ? 'files' : 'applied');
 
 const versionOf = (logo: string) => createHash('sha256').update(logo).digest('hex').slice(0, 16);
 
@@ -184,19 +200,37 @@ async function feed(
 
 async function readNotices(
   config: ZonedPage,
-  context: RouteContext,
+  context: HttpContext,
   applied: AppliedSource,
   withPast = false,
 ) {
   const announced = applied.isStale ? undefined : await announcedNotices(config, context, withPast);
-  const stored = [...applied.notices, ...(announced?.notices ?? [])];
-  const notices = sharedBy(context).notices.build(config, stored, applied.isStale, context.clock.wallMs());
+  const [origin, nowWallMs] = [originOf(applied), context.clock.wallMs()];
+  // The feed has its own copy of what it has announced.
+  if (announced && !withPast)
+    savePage(context, ({ announcements }) => ({
+      announcements: { ...announcements, [origin]: announced.notices },
+    }));
+  const saved = (!withPast && context.savedPage.read()?.announcements?.[origin]) || [];
+  const planned = announced?.notices ?? saved.filter(({ End }) => Date.parse(End) > nowWallMs);
+  const stored = [...applied.notices, ...planned];
+  const notices = sharedBy(context).notices.build(config, stored, applied.isStale, nowWallMs);
   return { notices, isComplete: announced !== undefined, unlisted: announced?.unlisted };
 }
 
-function configOf({ config }: RouteContext, { source, logo, timezone }: AppliedSource): ZonedPage {
+/** An entry that shows the title of its node has the last known title as its name. */
+function configOf({ config, savedPage }: HttpContext, applied: AppliedSource): ZonedPage {
+  const { source, logo, timezone } = applied;
   const page = withAppliedPage(config().statusPage, { ...JSON.parse(source || '{}'), logo });
-  return withPageZone(page, timezone);
+  const titles = new Map(savedPage.read()?.titles?.[originOf(applied)]);
+  const groups = page.groups.map(({ name, services }) => ({
+    name,
+    services: services.map((entry) => ({
+      ...entry,
+      name: (entry.showsTitle && titles.get(entry.subject)) || entry.name,
+    })),
+  }));
+  return withPageZone({ ...page, groups }, timezone);
 }
 
 /** Throws NOT_FOUND if it is certain that there is no page. */
@@ -215,11 +249,13 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
   const days = daysSince(calendar, calendar.dayStart(nowWallMs, 1 - daysShown), nowWallMs);
   const found = applied.isStale
     ? null
-    : await readAll(config, days, context).catch((error: unknown) => {
+    : await readAll(config, days, context, originOf(applied)).catch((error: unknown) => {
         // Do not publish the error message, which may contain names and addresses of servers.
         if (isExpected(error)) return null;
         throw error;
       });
+  // `readAll` may have saved other titles.
+  const titled = configOf(context, applied);
   const now = new Date(context.clock.wallMs()).toISOString();
   const period = { Since: isoTime(days.sinceWallMs), Until: now };
   const unknown = {
@@ -239,32 +275,37 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
     Time: now,
     Timezone: config.timezone,
     Stale: found === null,
-    Groups: config.groups.map((group) => ({
+    Groups: titled.groups.map((group) => ({
       Name: group.name,
       Services: group.services.map((entry) => ({
-        Name: (entry.showsTitle && sharedBy(context).titles?.get(entry.subject)) || entry.name,
-        ...(found?.get(entry) ?? unknown),
+        Name: entry.name,
+        ...(found?.get(keyOf(entry)) ?? unknown),
       })),
     })),
-    Incidents: (await readNotices(config, context, applied)).notices,
+    Incidents: (await readNotices(titled, context, applied)).notices,
   };
 }
 
+const keyOf = ({ kind, subject }: { kind: string; subject: string }) => `${kind} ${subject}`;
+
 /**
- * Reads the uptime data of every service and node on the status page, keyed by their entries in the
- * configuration. Returns null if there is no leader, because the current status is then unknown.
+ * Reads the uptime data of every service and node on the status page, and saves their titles. Returns null if
+ * there is no leader, because the current status is then unknown.
  */
-async function readAll({ groups }: StatusPageConfig, days: Days, context: RouteContext) {
+async function readAll({ groups }: StatusPageConfig, days: Days, context: RouteContext, origin: PageOrigin) {
   const { rpc } = context;
   if ((await rpc.call('status', {}, { timeoutMs })).leaderName === '') return null;
-  const found = new Map<object, Availability>();
-  const titles = new Map<string, string>();
+  const found = new Map<string, Availability>();
+  const titles: Array<readonly [node: string, title: string]> = [];
   // Read one entry at a time, so that the server can do other work in between.
   for (const entry of groups.flatMap(({ services }) => services)) {
-    const { title, ...availability } = await readAvailability(rpc, entry.kind, entry.subject, days);
-    found.set(entry, availability);
-    if (title) titles.set(entry.subject, title);
+    const { kind, subject, name, showsTitle } = entry;
+    const { title, ...availability } = await readAvailability(rpc, kind, subject, days);
+    found.set(keyOf(entry), availability);
+    // The servers do not know a page in this agent's files, so they cannot refuse the removal of a title that
+    // it shows. The last title then stays in the place of an address.
+    if (showsTitle && (title || looksLikeAddress(subject))) titles.push([subject, title || name]);
   }
-  sharedBy(context).titles = titles;
+  savePage(context, (saved) => ({ titles: { ...saved.titles, [origin]: titles } }));
   return found;
 }

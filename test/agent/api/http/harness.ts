@@ -164,6 +164,7 @@ export async function startApi(
       },
     },
     savedFeeds: { read: () => undefined, write() {} },
+    savedPage: valueInMemory(),
     cronReports: { submit: () => Promise.reject(new ExpectedError('NOT_FOUND', 'no cron job has this URL')) },
     linkStatus: () => ({
       known: [{ name: 's1', address: '127.0.0.1:8300' }],
@@ -212,6 +213,16 @@ export async function startApi(
 }
 
 /** Members are one second apart, in a row. */
+export function valueInMemory<Value>() {
+  let stored: Value | undefined;
+  return {
+    read: () => stored,
+    write(value: Value) {
+      stored = value;
+    },
+  };
+}
+
 function coordinateAt(seconds: number): Coordinate {
   return { vec: [seconds, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 0.00001 };
 }

@@ -4,11 +4,20 @@ import { ExpectedError } from '../../../../../proto/errors.ts';
 import type { Rpc } from '../../../../../proto/rpc/rpc.ts';
 import { startApi } from '../harness.ts';
 
-test('without a leader, the status page still shows the title, and not the internal name', async () => {
+const work = (id: string, untilWallMs: number) => ({
+  id,
+  text: '',
+  names: ['Shop'],
+  fromWallMs: 0,
+  untilWallMs,
+  updatedWallMs: 0,
+});
+
+test('without a leader or a title, the status page still shows the last title and the planned work', async () => {
   const answers: Record<string, object> = {
     status: { leaderName: 's1' },
     'fleet.statusPage': { source: '' },
-    'maintenance.announced': { announcements: [] },
+    'maintenance.announced': { announcements: [work('over', 1), work('ahead', 4e12)] },
     'availability.read': {
       title: 'Shop',
       status: 'passing',
@@ -20,14 +29,17 @@ test('without a leader, the status page still shows the title, and not the inter
     },
   };
   const call = vi.fn(async (method: string) => answers[method]);
-  const statusPage = statusPageOf({ groups: [{ name: 'Web', services: [{ node: 'crm-prod-7' }] }] });
+  const statusPage = statusPageOf({ groups: [{ name: 'Web', services: [{ node: 'crm.corp.example' }] }] });
   const config = { statusPage };
   const api = await startApi({ rpc: { call } as unknown as Rpc, config });
   const read = async () => (await api.request('/v1/status/page')).json();
   const Groups = [{ Services: [{ Name: 'Shop' }] }];
   expect(await read()).toMatchObject({ Stale: false, Groups });
-  call.mockRejectedValue(new ExpectedError('NO_LEADER'));
+  answers['availability.read'] = { ...answers['availability.read'], title: undefined };
   // A reload of the configuration ends the caching of the previous answer.
   config.statusPage = { ...statusPage };
-  expect(await read()).toMatchObject({ Stale: true, Groups });
+  expect(await read()).toMatchObject({ Stale: false, Groups });
+  call.mockRejectedValue(new ExpectedError('NO_LEADER'));
+  config.statusPage = { ...statusPage };
+  expect(await read()).toMatchObject({ Stale: true, Groups, Incidents: [{ ID: 'maintenance-ahead' }] });
 });
