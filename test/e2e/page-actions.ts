@@ -454,6 +454,17 @@ export const actions: readonly PageAction[] = [
     meanwhile: entries('b', 'a', 'c'),
   },
   {
+    name: 'rename an entry',
+    source: 'publishing/rename.tsx',
+    prepare: entries('a', 'b'),
+    path: '/notices/settings',
+    opener: 'Rename ID-a',
+    fields: { 'Name for customers': 'New ID' },
+    button: 'Save the name',
+    effects: having('/v1/status/settings', 'New ID'),
+    meanwhile: entries('b', 'a'),
+  },
+  {
     name: 'take an entry off',
     source: 'publishing/entries.tsx',
     prepare: entries('a', 'b'),

@@ -58,8 +58,8 @@ export function Content({ page, heading: Heading, children }: Props) {
         )}
         nowWallMs={nowWallMs}
       />
-      {Groups.map((group) => (
-        <Group key={group.Name} group={group} isStale={Stale} />
+      {Groups.map((group, at) => (
+        <Group key={at} group={group} isStale={Stale} />
       ))}
       <Notes
         title="Past incidents"
@@ -78,10 +78,10 @@ function Group({ group, isStale }: { group: StatusPage['Groups'][number]; isStal
     <section>
       <h2>{group.Name}</h2>
       <ul class="checks">
-        {group.Services.map((service) => {
+        {group.Services.map((service, at) => {
           const status = isStale ? '' : shownStatus(service);
           return (
-            <li key={service.Name}>
+            <li key={at}>
               <div class="title">
                 <h3>{service.Name}</h3>
                 <Status status={status} label={labels[status] ?? status} />

@@ -1,6 +1,7 @@
 /** The public status page at `/status`. It reads only `/v1/status/page`. */
 import { render } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
+import { percentDecoded } from '../../../proto/parse/percent-decoded.ts';
 import type { StatusPage } from '../../../proto/schema/status-page.ts';
 import { usePolled } from '../data/polled.ts';
 import { Content } from './content.tsx';
@@ -14,6 +15,14 @@ function Page() {
   useEffect(() => {
     document.title = title;
   }, [title]);
+  // A link of the feed names a notice, which was not there when the browser looked for it.
+  const hasScrolled = useRef(false);
+  useEffect(() => {
+    const notice = document.getElementById(percentDecoded(location.hash.slice(1)));
+    if (notice === null || hasScrolled.current) return;
+    hasScrolled.current = true;
+    notice.scrollIntoView();
+  });
   if (page === undefined) return <h1>{found === undefined ? 'Loading …' : 'The status cannot be loaded'}</h1>;
   return (
     <Content page={page} heading="h1">
