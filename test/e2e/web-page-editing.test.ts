@@ -105,6 +105,8 @@ describeWithNamespace('editing on the web page', ['chromium-headless-shell'], ()
 
     await press('Edit');
     expect(await field('Password').inputValue()).toBe('(hidden)');
+    await field('Text that the page must contain').fill('Welcome');
+    await see('With this change, enter “User” and “Password” again');
     await page.reload();
     await field('URL').fill('elsewhere.example');
     await press('Save');
@@ -196,24 +198,26 @@ describeWithNamespace('editing on the web page', ['chromium-headless-shell'], ()
     await see('Ada removed Backup.');
     await photograph(page, 'removed');
 
-    // A successor gets a name without a history.
-    await open('/add/cron-job');
-    await field('Title').fill('Büro (backup)');
-    await field('Schedule').fill('1d');
-    await page.getByText('More settings').click();
-    await field('Name').fill('buro-backup');
-    await press('Save');
-    await see('belongs to something that was removed');
-    await photograph(page, 'former-name');
-    await field('Name').fill('');
-    await press('Save');
-    await page.waitForURL('**/nodes/buro-backup-2');
-    await asAdmin('remove', 'cron-job', 'buro-backup-2');
+    // What is added again gets its old name, unless the user says that it is something else.
+    for (const [name, isSame] of [['buro-backup-2', false] as const, ['buro-backup', true] as const]) {
+      await open('/add/cron-job');
+      await field('Title').fill('Büro (backup)');
+      await field('Schedule').fill('1d');
+      await see('It gets the name “buro-backup” of something that was removed');
+      await field('This is the removed “buro-backup” again').setChecked(isSame);
+      await see(`It gets the name “${name}”`);
+      expect(await field('Name').getAttribute('placeholder')).toBe(name);
+      await photograph(page, `former-name-${isSame}`);
+      await press('Save');
+      await page.waitForURL(`**/nodes/${name}`);
+      await asAdmin('remove', 'cron-job', name);
+    }
 
     for (const name of ['cron-job', 'cron-job-2']) {
       await open('/add/cron-job');
       await field('Title').fill('日本');
       await field('Schedule').fill('1d');
+      if (name !== 'cron-job') await see(`It gets the name “${name}”`);
       await press('Save');
       await page.waitForURL(`**/nodes/${name}`);
     }

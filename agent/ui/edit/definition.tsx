@@ -45,10 +45,7 @@ export function DefinitionActions({ node }: { node: ListedNode }) {
           </button>
         )}
       </NodeActions>
-      <Sentences
-        texts={saved?.Warnings.map((text) => text.replace(`${saved.Kind} ${name}: `, '')) ?? []}
-        class="banner warn"
-      />
+      <Sentences texts={saved?.Warnings ?? []} class="banner warn" />
       {showsCrontab && found?.Crontab && <Crontab job={found} />}
     </>
   );

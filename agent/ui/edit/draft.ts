@@ -60,6 +60,9 @@ export function keysWithoutField({ fields }: Form, definition: Definition): stri
   return keysIn(definition, '').map((path) => path.replace('checks.0.', ''));
 }
 
+/** The name of each cron job whose title gives none. */
+export const unspecificName = 'cron-job';
+
 /** Applies the edits to a copy of `base`. Without a name, the title gives one, or else the address. */
 export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits): Definition {
   const definition = structuredClone(base);
@@ -81,7 +84,7 @@ export function withEdits({ fields, kind }: Form, base: Definition, edits: Edits
     }
   }
   const fallback =
-    kind === 'targets' ? nameFor(textOf(fields[0]!, definition)) : definition.title ? 'cron-job' : '';
+    kind === 'targets' ? nameFor(textOf(fields[0]!, definition)) : definition.title ? unspecificName : '';
   const name = nameForTitle(String(definition.title ?? '')) || fallback;
   return { name, ...definition };
 }

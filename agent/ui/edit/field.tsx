@@ -7,6 +7,8 @@ export interface FieldProps {
   readonly text: string;
   /** What is wrong with the text, or ''. */
   readonly mistake: string;
+  /** Set if the field shows `(hidden)`, but that secret cannot be kept. It says why. */
+  readonly lostSecret?: string | undefined;
   onInput(text: string): void;
 }
 
@@ -19,6 +21,9 @@ export const asSentence = (mistake: string) =>
 
 /** With `new-password`, the browser does not fill in the token with which the user logs in to this page. */
 const password: object = { type: 'password', autocomplete: 'new-password' };
+
+const keptSecretHint =
+  '(hidden) stands for a stored secret. It is kept, unless you change where it is sent or, as an editor, what the answer must contain.';
 
 interface SwitchProps {
   readonly isOn: boolean;
@@ -50,7 +55,7 @@ export function Options({ choices }: { choices: NonNullable<Field['choices']> })
   ));
 }
 
-export function FieldInput({ field, text, mistake, onInput }: FieldProps) {
+export function FieldInput({ field, text, mistake, lostSecret, onInput }: FieldProps) {
   const id = useId();
   const isHidden = text.includes('(hidden)');
   // An `input` would remove the line breaks of a stored text.
@@ -101,9 +106,7 @@ export function FieldInput({ field, text, mistake, onInput }: FieldProps) {
       )}
       <small id={`${id}-help`} class="quiet">
         {mistake && <strong class="bad">{asSentence(mistake)}</strong>}
-        {isHidden && !mistake
-          ? '(hidden) stands for a stored secret. Leave it to keep the secret.'
-          : field.hint}
+        {isHidden && !mistake ? asSentence(lostSecret ?? keptSecretHint) : field.hint}
       </small>
     </div>
   );

@@ -17,12 +17,15 @@ import { navigate, nodeHref } from '../route.ts';
 import { CopyBox } from './copy.tsx';
 import { compoundMistakes, isInUse, keysWithoutField, textOf, withEdits, withKnownGroup } from './draft.ts';
 import { FieldInput } from './field.tsx';
+import { inFormWords } from './form-words.ts';
 import { type Definition, type Field, type Form, groupField, nameField, receiversField } from './forms.ts';
 import { listHref } from './links.tsx';
+import { useLostSecrets } from './lost-secrets.ts';
 import { type MessageSettings, settingsPart } from './message-settings.tsx';
+import { useNewName } from './new-name.tsx';
 import { NodePicker } from './node-picker.tsx';
 import { defaultField } from './receiver-forms.ts';
-import { definitionPath, justSaved, saveDefinition, sendSample, tryNewDefinition } from './requests.ts';
+import { definitionPath, justSaved, saveDefinition, sendSample } from './requests.ts';
 import { SampleAnswer } from './sample-answer.tsx';
 import { inSections, useGroupNames } from './sections.tsx';
 import { ReceiverSwitches, Sentences, useReceiverChoice } from './who-is-told.tsx';
@@ -69,8 +72,6 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
     isOfOthers: ({ ChangedBy }) => !['', userName.value, localStorage.getItem(userKey)].includes(ChangedBy),
     changeText: ({ ChangedBy }) => `${ChangedBy || 'somebody else'} has changed this ${shape.noun}`,
   });
-  // Saving too early would leave out `default`.
-  if (choice === undefined && isReceiver) return <p>Loading …</p>;
   const { stored, edits } = form;
   const publishing = page && !isReceiver ? publishingPart(page, stored?.Name ?? '', form) : undefined;
   const base: Definition = stored?.Definition ?? initial;
@@ -82,8 +83,17 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
       !(stored && field.label === nameField.label) &&
       (hasDefault || field.label !== defaultField.label),
   );
-
   const advanced = fields.filter((field) => field.isAdvanced);
+  const newName = useNewName({
+    kind,
+    name: stored || isReceiver ? '' : String(draft.name),
+    isTyped: Boolean(edits[nameField.label]?.trim()),
+    hasTitle: 'title' in draft,
+  });
+  const lostSecrets = useLostSecrets(stored, draft, fields, form.text);
+  // Saving too early would leave out `default`.
+  if (choice === undefined && isReceiver) return <p>Loading …</p>;
+  const reworded = (text: string) => inFormWords(text, shape.fields, draft);
 
   const requireValid = () => {
     const found = compoundMistakes(fields, base, edits);
@@ -94,16 +104,17 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
       throw refusal('must not be empty, because customers see it', 'title');
   };
   const bodyFor = (name: string) => ({ Kind: kind, Definition: { ...draft, name } });
-  const dryRun = (before = stored) => {
+  const dryRun = async (before = stored) => {
     requireValid();
-    const isNameTyped = Boolean(edits[nameField.label]?.trim());
-    if (before) return saveDefinition(bodyFor(before.Name), before, true);
-    return tryNewDefinition(bodyFor(String(draft.name)), isNameTyped);
+    const tryName = (name: string) => saveDefinition(bodyFor(name), before, true);
+    const found = before || isReceiver ? undefined : await newName.find(tryName);
+    return { found, ...(await tryName(before?.Name ?? found?.name ?? String(draft.name))) };
   };
   const runChecks = (timeoutMs: number) =>
     request<ApiTargetTest>('/v1/apply/test', { method: 'PUT', body: draft, timeoutMs });
   const save = async (before: ApiDefinition | undefined) => {
-    const { Name, Losses } = await dryRun(before);
+    const { Name, Losses, found } = await dryRun(before);
+    if (found) await newName.confirm(found);
     const hasNewAddress = kind === 'targets' && fields[0]!.label in edits;
     const tested = hasNewAddress ? await runChecks(lookupTimeoutMs).catch(() => null) : null;
     const causes = tested?.Checks.map((check) => causeOf(check.Output)) ?? [];
@@ -121,7 +132,7 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
     });
     const published = (await publishing?.save(saved)) ?? saved;
     return () => {
-      justSaved.value = published;
+      justSaved.value = { ...published, Warnings: published.Warnings.map(reworded) };
       navigate(pageOf(saved));
     };
   };
@@ -137,10 +148,11 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
   const input = (field: Field) => {
     const shown = {
       ...field,
-      ...(field === nameField && { placeholder: String(draft.name) }),
+      ...(field === nameField && { placeholder: isReceiver ? String(draft.name) : newName.name }),
       ...(field === groupField && { suggestions: groupNames }),
     };
-    const props = form.propsOf(shown, fields, draft);
+    const given = form.propsOf(shown, fields, draft);
+    const props = { ...given, mistake: reworded(given.mistake), lostSecret: lostSecrets.get(field.label) };
     if (field.offers) {
       const offers: Field['offers'] = (node) => node.Name !== stored?.Name && field.offers!(node);
       return <NodePicker key={field.label} {...props} field={{ ...field, offers }} />;
@@ -150,7 +162,15 @@ export function DefinitionForm({ form: shape, opened, settings }: Props) {
   };
   return form.view(
     <>
-      {fields.filter((field) => !field.isAdvanced).map(input)}
+      {fields
+        .filter((field) => !field.isAdvanced)
+        .flatMap((field) => [input(field), field.keys?.[0] === 'title' && newName.view])}
+      {lostSecrets.size > 0 && (
+        <p class="banner warn" role="status">
+          With this change, enter {[...lostSecrets.keys()].map((label) => `“${label}”`).join(' and ')} again
+          {advanced.some(({ label }) => lostSecrets.has(label)) && ', under “More settings”'}.
+        </p>
+      )}
       {extra?.view(form.input)}
       {publishing?.view(String(draft.title ?? ''))}
       <details>

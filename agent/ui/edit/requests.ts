@@ -9,8 +9,6 @@ import type {
   EditableKind,
 } from '../../../proto/schema/api/definitions.ts';
 import type { SampleResult } from '../../../proto/schema/api/notify.ts';
-import type { Report } from '../../../proto/schema/report.ts';
-import { mistakesOf, refusal } from '../action/mistakes.ts';
 import { author, change, type Params, request, withParams } from '../data/api.ts';
 import { root } from '../data/root.ts';
 import type { Definition } from './forms.ts';
@@ -61,38 +59,6 @@ export function saveDefinition(body: Body, stored: ApiDefinition | undefined, is
     'dry-run': isDryRun || '',
   });
   return (isDryRun ? request : change)<ApiSavedDefinition>(path, { method: stored ? 'PUT' : 'POST', body });
-}
-
-const nameNumberMax = 100;
-
-/** Whether a removed node had this name. Its successor would continue its uptime and its events. */
-async function isFormerName(name: string): Promise<boolean> {
-  const { Rows } = await request<Report>(withParams('/v1/report', { name, since: '3650d' }));
-  return Rows.some(({ Kind, Removed }) => Removed && Kind !== 'service');
-}
-
-/**
- * Makes a dry run. A name that is taken gets the next free number, as in `shop-2`, unless the user has typed it.
- * Two things may have the same title. Without a title, a name that is in use means that an address is added twice.
- */
-export async function tryNewDefinition(body: Body, isNameTyped: boolean): Promise<ApiSavedDefinition> {
-  const draft = body.Definition;
-  for (let number = 1; ; number++) {
-    const name = number === 1 ? String(draft.name) : `${draft.name}-${number}`;
-    if (body.Kind !== 'receivers' && name !== '' && (await isFormerName(name))) {
-      if (!isNameTyped) continue;
-      throw refusal(
-        'belongs to something that was removed, and whose history is kept: choose another name',
-        'name',
-      );
-    }
-    try {
-      return await saveDefinition({ ...body, Definition: { ...draft, name } }, undefined, true);
-    } catch (error) {
-      const isTaken = mistakesOf(error).some(({ Path }) => Path[0] === 'name');
-      if (!isTaken || isNameTyped || !('title' in draft) || number >= nameNumberMax) throw error;
-    }
-  }
 }
 
 export async function setPaused(name: string, enable: boolean, reason = ''): Promise<void> {

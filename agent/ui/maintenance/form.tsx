@@ -162,7 +162,7 @@ export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Pr
         })}
       {way !== 'endless' && form.input({ label: 'Length', hint: 'Such as 30 min, 2 h or 1 day.' })}
       {'untilWallMs' in shownTimes && (
-        <p class="banner" role="status">
+        <p class="banner warn" role="status">
           {effectNow(Number(shownTimes.untilWallMs))}
         </p>
       )}
