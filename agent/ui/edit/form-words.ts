@@ -17,7 +17,7 @@ export function inFormWords(text: string, fields: readonly Field[], definition: 
   const own = text
     .replace(/^(?:targets|cron_jobs) [^\s:]+: /, '')
     .replace(/[\w.]+, or in "([^"]+)" on the web page/, '“$1”');
-  return own.replace(words, (word, at: number) => {
+  const reworded = own.replace(words, (word, at: number) => {
     // A plain word such as `timeout` is a key only if it is the heading of the text.
     if (!/^\w+[._][\w.]+$/.test(word) && (at > 0 || own[word.length] !== ':')) return word;
     const label = labelOf(word);
@@ -27,4 +27,6 @@ export function inFormWords(text: string, fields: readonly Field[], definition: 
       ? `\`${word}\` in a file`
       : word;
   });
+  // The field is the subject of such a sentence.
+  return reworded.replace(/(?<=^(?:“[^”]+”|`[^`]+`)):(?= (?:is|has|looks|passes) )/, '');
 }

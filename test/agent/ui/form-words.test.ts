@@ -5,9 +5,9 @@ import { forms } from '../../../agent/ui/edit/forms.ts';
 test.each([
   [
     'checks.0.interval: is raised to 1s, the shortest interval',
-    '“Check every”: is raised to 1s, the shortest interval',
+    '“Check every” is raised to 1s, the shortest interval',
   ],
-  ['checks.0.retry_interval: is raised to 1s', '`retry_interval`: is raised to 1s'],
+  ['checks.0.retry_interval: is raised to 1s', '`retry_interval` is raised to 1s'],
   ['targets blog: depends_on: there is no node "depends_on"', '“Depends on”: there is no node "depends_on"'],
   [
     'targets a.test: from.select: no host has the name "x"',
@@ -19,7 +19,7 @@ test.each([
   ],
   [
     'checks.0.assert.body_not: is searched for as plain text: use body_not_regex',
-    '“Text that the page must not contain”: is searched for as plain text: use `body_not_regex` in a file',
+    '“Text that the page must not contain” is searched for as plain text: use `body_not_regex` in a file',
   ],
   [
     'must not be greater than failures_before_critical',
