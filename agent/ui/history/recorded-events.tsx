@@ -93,9 +93,7 @@ export function RecordedEvents({ of }: { of: { service: string } | { node: strin
         <h2>Events</h2>
         <a href={withParams(href('events'), params)}>Open in Events</a>
       </div>
-      <div class="search">
-        <PeriodFields />
-      </div>
+      <PeriodFields />
       <EventPages params={params} linesMax={8} />
     </section>
   );
@@ -103,9 +101,9 @@ export function RecordedEvents({ of }: { of: { service: string } | { node: strin
 
 export function PeriodFields() {
   return (
-    <>
+    <div class="search">
       <TimeField name="since" label="From" />
       <TimeField name="until" label="Until" />
-    </>
+    </div>
   );
 }

@@ -35,8 +35,8 @@ export function Events() {
         />
         <NameChoice name="service" list="services" label="Service" none="Any service" />
         <NameChoice name="node" list="nodes" label="Host, website or cron job" none="Any host or website" />
-        <PeriodFields />
       </SearchBar>
+      <PeriodFields />
       <EventPages params={{ q: searchWords(query('q')), kind, status, ...Object.fromEntries(selection) }} />
     </>
   );
