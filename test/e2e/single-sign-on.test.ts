@@ -71,6 +71,48 @@ describeWithPeers('single sign-on', ['chromium-headless-shell'], () => {
     closeServers();
   });
 
+  async function openAsRoot(url: string): Promise<Page> {
+    const page = await openPage(browser, url);
+    await page.evaluate(`localStorage.setItem('rollcall-token', '${root}')`);
+    await page.reload();
+    return page;
+  }
+
+  /** Kills the leader while a person fills in a form, and while another one looks at the leader's own page. */
+  async function changeLeaderBelowOpenPages(): Promise<void> {
+    const address = await web.get<string>('/v1/status/leader');
+    const leader = servers.find(({ ports }) => address!.endsWith(`:${ports.server}`))!;
+    const ofLeader = await openAsRoot(`${leader.url}/ui`);
+    const page = await openAsRoot(`${web.url}/ui/nodes/web`);
+    for (const each of [ofLeader, page]) await each.getByText(`Leader: ${leader.name}.`).waitFor();
+    await button(page, 'Silence …').click();
+    await page.getByLabel('Reason').fill('during the election');
+    if (await page.getByLabel('Your name').isVisible()) await page.getByLabel('Your name').fill('Bob');
+
+    await leader.process.kill();
+    // An election may outlast the request. The form then keeps its text, and a second try adds no twin.
+    const [saved, refused] = [page.getByText(/^Silenced until/), page.locator('form [role=alert]')];
+    await button(page, 'Silence').press('Enter');
+    await fleet.until('the silence is saved', async () => {
+      if (await refused.isVisible()) await button(page, 'Silence').press('Enter');
+      return saved.isVisible();
+    });
+    expect(await web.get(`/v1/silences?token=${root}`)).toMatchObject([{ Reason: 'during the election' }]);
+
+    // Without a reload, the page names the new leader, and has the events of both leaders once.
+    await page.getByText(new RegExp(`Leader: (?!${leader.name})server-\\d`)).waitFor();
+    await web.fetch('PUT', `/v1/agent/check/pass/queue?token=${root}`);
+    const events = page.locator('.events > li');
+    for (const text of ['critical to passing', 'added the silence', 'passing to critical'])
+      await events.filter({ hasText: text }).waitFor();
+    await page.locator('.problems').waitFor({ state: 'detached' });
+    expect(await page.locator('main.stale, [role=alert]').count()).toBe(0);
+
+    await ofLeader.getByText(`The agent ${leader.name} does not respond`).waitFor();
+    expect(await ofLeader.locator('main.stale').count()).toBe(1);
+    for (const each of [ofLeader, page]) await each.close();
+  }
+
   test('a person without a rule sees their groups, and gets no token', async () => {
     const page = await openPage(browser, `${pageUrl}/ui`);
     await button(page, 'Sign in').waitFor();
@@ -105,13 +147,11 @@ describeWithPeers('single sign-on', ['chromium-headless-shell'], () => {
     expect(await sessions()).toEqual([]);
   });
 
-  test('a sign-in survives the death of the leader, and the end of the session is explained', async () => {
+  test('open pages and a sign-in survive the death of the leader, and the end of the session is explained', async () => {
     const page = await openPage(browser, `${pageUrl}/ui`);
     await button(page, 'Sign in').click();
     await page.locator('[name=login]').waitFor();
-    const leader = await web.get<string>('/v1/status/leader');
-    await servers.find(({ ports }) => leader!.endsWith(`:${ports.server}`))!.process.kill();
-    await fleet.until('there is a new leader', sessions);
+    await changeLeaderBelowOpenPages();
     await submitProviderForms(page, 'ada');
     await page.getByText('Logged in as Ada Lovelace').waitFor();
 

@@ -224,6 +224,19 @@ describeWithNamespace('the actions of the web page', ['chromium-headless-shell']
     await photograph(page, 'question');
   });
 
+  test('a new token is in the window, also below a long list of people', async () => {
+    for (let at = 0; at < 8; at++)
+      await api('PUT', '/v1/acl/token', { Description: `${id}-${at}`, Policies: [{ Name: 'on-call' }] });
+    await page.goto(`${agent.url}/ui/people`);
+    await see(`${id}-7`);
+    await field('Name').fill(id);
+    await page.keyboard.press('Enter');
+    await see('It is shown only once');
+    await isIdle();
+    const { y, height } = (await page.locator('pre.output').boundingBox())!;
+    expect(y + height).toBeLessThanOrEqual(page.viewportSize()!.height);
+  });
+
   test.each(['“secret”', 'sec\u200bret', '"secret"'])('%j is no token', async (text) => {
     await page.goto(`${agent.url}/ui?login=true`);
     await field('Token').fill(text);

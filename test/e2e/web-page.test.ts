@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { ApiProblemList } from '../../agent/api/http/notify/problems-schemas.ts';
+import { errorCodeHeader } from '../../proto/errors.ts';
 import { rollcall } from '../agent/cli/harness.ts';
 import { forward } from '../http/forward.ts';
 import { serve } from '../http/serve.ts';
@@ -198,6 +199,66 @@ describeWithPeers('the web page', ['chromium-headless-shell'], () => {
     await page.reload();
     await page.getByText('No events.').waitFor();
     expect(await page.getByLabel('Until').inputValue()).toBe('2020-01-01T10:00');
+  });
+
+  test("the events of one service have its host's silence, and the menu resets the selection", async () => {
+    const silence = (id: string, fields: object) =>
+      web.fetch('PUT', `/v1/silences/${id}`, { For: '1h', By: 'Ben', Reason: `about ${id}`, ...fields });
+    onTestFinished(async () => {
+      for (const id of ['host', 'shop', 'db'])
+        await fetch(`${web.url}/v1/silences/${id}`, { method: 'DELETE' });
+      await web.fetch('PUT', '/v1/agent/service/deregister/shop-db');
+    });
+    await web.fetch('PUT', '/v1/agent/service/register', { Name: 'shop-db' });
+    await fleet.until('it is registered', async () =>
+      (await web.get<[]>('/v1/catalog/service/shop-db'))?.at(0),
+    );
+    await silence('host', { Node: 'web' });
+    await silence('db', { Service: 'shop-db' });
+    await silence('shop', { Service: 'shop', For: '2h' });
+    await open('/ui/services/shop', 'shop');
+    await page.locator('.banner', { hasText: 'about host' }).waitFor();
+    await page.getByLabel('From').fill('2020-01-01T10:00');
+    await page.getByRole('link', { name: 'Open in Events' }).click();
+    await waitForHeading('Events');
+    for (const id of ['host', 'shop']) await page.locator('.events').getByText(`about ${id}`).waitFor();
+    expect(await page.locator('.events').textContent()).not.toContain('shop-db');
+    expect(await page.getByLabel('Service').inputValue()).toBe('shop');
+    expect(await page.getByLabel('From').inputValue()).toBe('2020-01-01T10:00');
+    // Only the hosts of a service can have this status.
+    await page.getByLabel('Status').selectOption('alive');
+    await expect.poll(() => page.locator('.events > li, main > p.quiet').count()).toBe(1);
+    await page.getByRole('button', { name: 'More', exact: true }).click();
+    await page.getByRole('link', { name: 'Events', exact: true }).click();
+    await page.locator('.events').getByText('about db').waitFor();
+    expect(await page.getByLabel('From').inputValue()).toBe('');
+
+    // A question says what stays silenced, and does not outlast its page.
+    await open('/ui/services', 'Services');
+    await page.getByRole('link', { name: 'shop', exact: true }).click();
+    await page.getByRole('button', { name: 'End the silence …' }).first().click();
+    await page
+      .getByRole('dialog')
+      .getByText(/Failures there stay silent/)
+      .waitFor();
+    await page.getByRole('dialog').getByText('about host').waitFor();
+    await page.goBack();
+    await waitForHeading('Services');
+    expect(await page.getByRole('dialog').count()).toBe(0);
+    expect(await web.get<[]>('/v1/silences')).toHaveLength(3);
+  });
+
+  test('the message about an outage ends with it', async () => {
+    await open('/ui/nodes/web/checks/queue', 'mail queue');
+    await page.route('**/v1/health/run/**', (route) =>
+      route.fulfill({ status: 500, body: 'No cluster leader', headers: { [errorCodeHeader]: 'NO_LEADER' } }),
+    );
+    await page.route('**/v1/lists/**', (route) => route.abort());
+    onTestFinished(() => page.unrouteAll());
+    await page.getByRole('button', { name: 'Run now' }).click();
+    await page.getByText('That failed').waitFor();
+    await page.unrouteAll();
+    await page.getByText('The last attempt failed while the connection was down').waitFor();
   });
 
   test('the events drop a selected status that no problem can have', async () => {
