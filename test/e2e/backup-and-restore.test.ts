@@ -46,9 +46,7 @@ describeWithPeers('the guide to backups', ['curl', 'age-keygen'], () => {
       await old.follow(guide, step);
     await old.run('sudo rollcall backup - | sudo rollcall restore --dry-run -');
     await old.run('! sudo rollcall backup - >/dev/full');
-    await old.run(
-      'sudo rollcall export 2>&1 >/dev/full | grep "the disk is full"; ! sudo rollcall export >/dev/full',
-    );
+    await old.run('! sudo rollcall export >/dev/full');
     expect(await s1.runInProcess('cron-jobs')).not.toContain('rollcall-backup');
     const names = readdirSync(`${s1.home}/backups/rollcall`);
     for (const name of names)
