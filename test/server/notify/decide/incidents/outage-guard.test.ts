@@ -8,6 +8,7 @@ import { checkOf, FsmHarness, put, serviceOf } from '../../../fsm-harness.ts';
 import { addRemote, remoteIdentityOf } from '../../../leader/liveness/remote-fixtures.ts';
 
 class Fleet extends FsmHarness {
+  reportDelayMs = 0;
   readonly #revisions = new Map<string, number>();
 
   /** `count` nodes with a service `web` (tags `all` and `v1` or `v2`) and its check. */
@@ -56,7 +57,8 @@ class Fleet extends FsmHarness {
   #put(node: string, id: string, status: 'passing' | 'critical', serviceId: string): void {
     const revision = this.#revisions.get(node)! + 1;
     this.#revisions.set(node, revision);
-    this.journal(node, [put(revision, checkOf(id, { status, serviceId }))]);
+    const record = put(revision, checkOf(id, { status, serviceId }));
+    this.journal(node, [{ ...record, observedAtWallMs: this.wallMs + 1_000 - this.reportDelayMs }]);
   }
 }
 
@@ -89,6 +91,20 @@ test('failures that are not of the same time are no outage', () => {
     fleet.wallMs += 30_000;
     expect(fleet.survey().begun).toEqual([]);
   }
+});
+
+test('checks that have failed long before the servers return are an outage, because they are notified at once', () => {
+  const fleet = new Fleet(10);
+  fleet.commit({
+    kind: 'leader.elected',
+    node: 's1',
+    nodeId: '',
+    term: 2,
+    leaderlessSinceWallMs: fleet.wallMs - 1_800_000,
+  });
+  fleet.reportDelayMs = 600_000;
+  for (const node of names(0, 10)) fleet.disk(node, 'critical');
+  expect(fleet.survey().begun).toEqual(['datacenter dc1 10/10']);
 });
 
 test('failures of one kind of service are an outage of its tag', () => {

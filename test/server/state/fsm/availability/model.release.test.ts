@@ -122,11 +122,9 @@ function run(random: SeededRandom, days: number, rate: number) {
     slots.push(isExpectedBack && inMaintenance.length < expectedCount ? 'down' : statusOf(hosts));
     cluster.pass(slotMs / 1_000);
   }
-  for (const [from, until] of gaps) {
-    const isSeen = slots.slice(from, until).some((status) => status !== 'down');
+  for (const [from, until] of gaps)
     for (let slot = from; slot < until; slot++)
-      if (['up', 'degraded', isSeen ? '' : 'down'].includes(slots[slot]!)) slots[slot] = 'unknown';
-  }
+      if (['up', 'degraded'].includes(slots[slot]!)) slots[slot] = 'unknown';
   return { cluster, slots: slots.map((status) => (status === 'hosts down' ? 'down' : status)) };
 }
 
