@@ -20,6 +20,9 @@ export const absenceReasons = [
 ] as const;
 export type AbsenceReason = (typeof absenceReasons)[number];
 
+/** How often an agent saves that it still runs. A crash is dated by the last save. */
+export const runSaveIntervalMs = 5_000;
+
 /** What the service manager knows about a process of the agent that was killed. */
 export interface ProcessKill {
   /** The name of the signal, such as `SIGKILL`. */

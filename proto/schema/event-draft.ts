@@ -28,6 +28,7 @@ export function draftEvent(fields: Partial<EventDraft> & Pick<EventDraft, 'Kind'
   if (fields.Title !== undefined) draft.Title = fields.Title;
   if (fields.Scope !== undefined) draft.Scope = fields.Scope;
   if (fields.ScopeBefore !== undefined) draft.ScopeBefore = fields.ScopeBefore;
+  if (fields.Estimate !== undefined) draft.Estimate = fields.Estimate;
   if (fields.Unlisted !== undefined) draft.Unlisted = fields.Unlisted;
   return draft;
 }

@@ -69,6 +69,11 @@ const scopeFields = {
 /** What filters select a node, service or check by, besides its names and its status. */
 export type Scope = ObjectOf<typeof scopeFields>;
 
+const estimateFields = {
+  Earliest: { type: 'timestamp', description: 'The change did not happen before this time.' },
+  Latest: { type: 'timestamp', description: 'The change had happened by this time.' },
+} as const satisfies FieldTable;
+
 /** A field that is not optional is `""`, `0` or `null` where it does not apply. */
 export const healthEventFields = {
   Schema: { type: 'version', description: 'Version of this record format.' },
@@ -161,6 +166,12 @@ export const healthEventFields = {
     type: { mapOf: scopeFields },
     isOptional: true,
     description: 'Only in an event that reports a change of `Scope`: its previous value.',
+  },
+  Estimate: {
+    type: { mapOf: estimateFields },
+    isOptional: true,
+    description:
+      'Present if `ObservedAt` is an estimate, because nobody saw the change: a host went down while the servers were down too. The change happened between `Earliest` and `Latest`.',
   },
   Unlisted: {
     type: 'bool',

@@ -11,6 +11,11 @@ export function observedAt({ ObservedAt, Time }: Omit<Times, 'Offset'>): string 
   return ObservedAt || Time;
 }
 
+/** Returns the word with which an estimated time or duration begins, or '' if the time was observed. */
+export function about(isEstimated: unknown): string {
+  return isEstimated ? 'about ' : '';
+}
+
 /** Orders events as they happened, the oldest first. */
 export function byObservation(a: Times, b: Times): number {
   return Date.parse(observedAt(a)) - Date.parse(observedAt(b)) || a.Offset - b.Offset;

@@ -64,6 +64,11 @@ const nodeFigures = z.object({
 });
 export type NodeFigures = Readonly<z.infer<typeof nodeFigures>>;
 
+const estimated = z
+  .boolean()
+  .optional()
+  .describe('True if that time is an estimate, because nobody saw the host go down.');
+
 export const listedCheck = z
   .object({
     Node: text,
@@ -71,6 +76,7 @@ export const listedCheck = z
     NodeState: text,
     NodeKind: nodeKind,
     NodeSince: text.describe("When the node got that state; '' if that is unknown."),
+    NodeSinceEstimated: estimated,
     ID: text,
     Name: text,
     Type: text,
@@ -114,6 +120,7 @@ export const listedNode = z.object({
   Kind: nodeKind,
   State: text,
   Since: text.describe("When it got that state; '' if that is unknown."),
+  SinceEstimated: estimated,
   Status: text.describe(
     'That of its worst check, or failed, missing, left or maintenance. `shutdown` is a host that was shut down and is expected back.',
   ),
@@ -196,6 +203,7 @@ export const problemGroup = z.object({
   Nodes: count,
   FirstNodes: names.describe('The first 5 titles or names.'),
   Since: text.describe('Of its oldest problem.'),
+  SinceEstimated: estimated,
   SharedMeta: names.describe('`KEY=VALUE` that all its nodes have.'),
   Services: names.describe('The first 8 of the affected services.'),
   ServiceCount: count,

@@ -21,6 +21,7 @@ export function problemJson(problem: ListedProblem, causes: readonly string[]): 
     CheckName: problem.checkName,
     Labels: problem.labels,
     Since: isoTime(problem.sinceWallMs),
+    ...(problem.isSinceEstimated && { SinceEstimated: true }),
     ...(severityWallMs > problem.sinceWallMs && { CriticalSince: isoTime(severityWallMs) }),
     ...(problem.healthyMs ? { HealthySeconds: Math.round(problem.healthyMs / 1_000) } : {}),
     ...(problem.title !== undefined && { Title: problem.title }),

@@ -5,6 +5,7 @@
  */
 import type { AbsenceReason } from '../schema/absence.ts';
 import type { AbsenceEvidence } from '../schema/event-fields.ts';
+import { about } from '../schema/event-time.ts';
 import { durationText } from '../time/duration.ts';
 
 /**
@@ -25,11 +26,15 @@ const causes: Readonly<Record<AbsenceReason, string>> = {
  * For example: `Gone for 12 min: the host lost power or crashed, and has booted again.` Returns '' if the
  * reason is not known.
  */
-export function absenceSentence(evidence: AbsenceEvidence | null | undefined, precision?: 'cut'): string {
+export function absenceSentence(
+  evidence: AbsenceEvidence | null | undefined,
+  { precision, isEstimated = false }: { readonly precision?: 'cut'; readonly isEstimated?: boolean } = {},
+): string {
   if (evidence?.Absence === undefined) return '';
   const { Absence, AbsentMs } = evidence;
   const cause = (Absence === 'agent_killed' && killText(evidence)) || causes[Absence];
-  return `${AbsentMs === undefined ? 'Was gone' : `Gone for ${durationText(AbsentMs, precision)}`}: ${cause}.`;
+  if (AbsentMs === undefined) return `Was gone: ${cause}.`;
+  return `Gone for ${about(isEstimated)}${durationText(AbsentMs, precision)}: ${cause}.`;
 }
 
 /** Returns '' if the service manager has not said how the process ended. */

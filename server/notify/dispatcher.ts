@@ -304,6 +304,7 @@ export class Dispatcher {
       linkKey: this.#ports.state().linkKey,
       limitsLinks: ruleOf(this.#ports.state(), keepsEachAcknowledgement)(),
       catalog: this.#ports.state().catalog,
+      estimates: this.#ports.state(),
     });
     const request = { attempt };
     this.#sending.add(request);

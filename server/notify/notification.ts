@@ -14,7 +14,7 @@ export { eventLogReceiver } from '../state/fsm/notify/fields.ts';
 export type { Alert, NotificationKind };
 
 /** An alert with the facts that are looked up when its notification is sent. They are not stored. */
-export type ShownAlert = Alert & NodeFacts;
+export type ShownAlert = Alert & NodeFacts & { readonly isSinceEstimated?: boolean };
 
 export type Phase = 'firing' | 'acknowledged' | 'resolved';
 

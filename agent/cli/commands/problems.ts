@@ -2,6 +2,7 @@
 import { Command, Option } from 'commander';
 import type { ApiProblem } from '../../../proto/schema/api/problem.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
+import { about } from '../../../proto/schema/event-time.ts';
 import type { ProblemCounts } from '../../../proto/schema/lists.ts';
 import { type NodeKind, nodeKinds } from '../../../proto/schema/node-kind.ts';
 import { formatJobTimes } from '../../../proto/wording/job-times.ts';
@@ -184,7 +185,7 @@ function formatProblem(problem: ApiProblem, label: string, display: Display): st
     ? ` as a warning, became critical ${timeOrAge(problem.CriticalSince, display)}`
     : '';
   const lines = [
-    `${subjectOf(problem)}, began ${timeOrAge(problem.Since, display)}${worse}${problem.Flapping ? '' : again}`,
+    `${subjectOf(problem)}, began ${about(problem.SinceEstimated)}${timeOrAge(problem.Since, display)}${worse}${problem.Flapping ? '' : again}`,
     ...formatJobTimes(outputBelowTitle(problem), (time) => (isTerminal(display) ? clockTime(time) : time))
       .trim()
       .split(/\r?\n/, outputLinesMax)

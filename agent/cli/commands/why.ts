@@ -6,7 +6,7 @@
 import { Command } from 'commander';
 import { builtInChecks, isLivenessCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { observedAt } from '../../../proto/schema/event-time.ts';
+import { about, observedAt } from '../../../proto/schema/event-time.ts';
 import type { LocalEvent } from '../../../proto/schema/local-event.ts';
 import { quoted } from '../../../proto/text/shell-word.ts';
 import { durationText } from '../../../proto/time/duration.ts';
@@ -172,6 +172,10 @@ async function printFromLog(
   const returned = failed.Cause === 'late' ? since.find(({ To }) => To === 'alive') : undefined;
   const what = returned ? goneText(failed, returned) : `was declared failed at ${whenOf(failed, io)}`;
   await io.print(`${stripControlChars(node)} ${what} (event ${failed.Offset}).\n`);
+  if (failed.Estimate !== undefined) {
+    const { Earliest, Latest } = failed.Estimate;
+    await io.print(`  The exact time is not known. It went down between ${Earliest} and ${Latest}.\n`);
+  }
   for (const event of evidence.filter(hasEvidence))
     await io.print(formatEvidence(event.Evidence, io.display));
   // The output of a site's failure names its hosts.
@@ -237,7 +241,10 @@ function whenOf(event: HealthEvent | LocalEvent, { display }: Io): string {
 
 function goneText(failed: HealthEvent, returned: HealthEvent): string {
   const [from, to] = [observedAt(failed), observedAt(returned)];
-  return `was gone from ${from} to ${to}, for ${durationText(Date.parse(to) - Date.parse(from))}`;
+  // An agent that could not save when it stopped is logged as gone at the moment of its return.
+  if (from === to) return `was gone until ${to}`;
+  const length = durationText(Date.parse(to) - Date.parse(from));
+  return `was gone from ${about(failed.Estimate)}${from} to ${to}, for ${about(failed.Estimate)}${length}`;
 }
 
 function noFailure(node: string, where: string): Exit {

@@ -1,6 +1,6 @@
 /** Events as a Markdown table, for a post-mortem. */
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
-import { lateMs, observedAt } from '../../../proto/schema/event-time.ts';
+import { about, lateMs, observedAt } from '../../../proto/schema/event-time.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { plainSentence } from '../../../proto/wording/event-sentence.ts';
 import { stripControlChars } from '../terminal.ts';
@@ -21,7 +21,13 @@ function cellsOf(event: HealthEvent): string[] {
   const sentence = plainSentence(event, '').trim();
   const output = sentence.includes(event.Output.trim()) ? changedValues(event) : outputLine(event);
   const time = observedAt(event).slice(0, 19).replace('T', ' ');
-  return [time + late, `${event.Offset}`, event.Kind, literal(sentence), literal(cutEnd(output, 200))];
+  return [
+    about(event.Estimate) + time + late,
+    `${event.Offset}`,
+    event.Kind,
+    literal(sentence),
+    literal(cutEnd(output, 200)),
+  ];
 }
 
 function changedValues({ Kind, Evidence }: HealthEvent): string {

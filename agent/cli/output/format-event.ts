@@ -126,6 +126,7 @@ function cause(event: HealthEvent | LocalEvent): string {
   const author = Kind === 'note.added' && (Evidence as { By?: string } | null)?.By;
   const words = [
     ['', 'check', 'late'].includes(Cause) ? '' : `by ${author || Cause}`,
+    event.Estimate ? 'time estimated' : '',
     lateMs(event) === 0 ? '' : `reported ${durationText(lateMs(event))} late`,
     Ref === 0 ? '' : `see event ${Ref}`,
   ].filter((word) => word !== '');

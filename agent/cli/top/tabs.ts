@@ -1,5 +1,6 @@
 /** The lists of `rollcall top`. */
 
+import { about } from '../../../proto/schema/event-time.ts';
 import { causeOf } from '../../../proto/wording/check-output.ts';
 import { eventOutputText } from '../../../proto/wording/event-output.ts';
 import { shownCheckId } from '../../../proto/wording/plain-words.ts';
@@ -45,7 +46,7 @@ export const tabs: readonly Tab[] = [
           problem.Node,
           problem.ServiceName,
           problem.CheckName || problem.CheckID,
-          ago(problem.CriticalSince ?? problem.Since, nowWallMs),
+          about(problem.SinceEstimated) + ago(problem.CriticalSince ?? problem.Since, nowWallMs),
           firstLine(outputOf(problem)),
         ],
         details: () => `${notifiedText(problem)}\n\n${outputOf(problem)}`,

@@ -57,6 +57,8 @@ export class Journal {
    * so that the leader notices if the servers have lost entries. It is saved with each acknowledgement.
    */
   seenIndex: SignedIndex | null;
+  /** When an earlier run of the agent observed its last change, in Unix milliseconds; 0 if that is unknown. */
+  foundWallMs = 0;
 
   readonly #ports: JournalPorts;
   readonly #recordsMax: number;
@@ -107,9 +109,12 @@ export class Journal {
     const { disk, clock } = ports;
     const state = new JournalState();
     const { segmentBytes = 1024 * 1024, onFound } = options;
+    let foundWallMs = 0;
     const replay = (stored: StoredRecord) => {
       const record = state.apply(stored);
-      if (record !== null) onFound?.(state.head.id, record);
+      if (record === null) return;
+      foundWallMs = record.observedAtWallMs;
+      onFound?.(state.head.id, record);
     };
     const log = await SegmentLog.open(
       disk,
@@ -118,6 +123,7 @@ export class Journal {
       { head: (head) => state.readHeader(head), record: replay },
     );
     const journal = new Journal(ports, options, log, state);
+    journal.foundWallMs = foundWallMs;
     if (log.damage) await journal.#beginAfter(log.damage);
     else if (state.head.id === '') await journal.#begin([]);
     if (journal.#fault) throw journal.#fault;

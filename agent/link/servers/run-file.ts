@@ -11,6 +11,7 @@ import type { ResultOf } from '../../../proto/rpc/rpc.ts';
 import type { Disk, RuntimeFolder } from '../../../proto/runtime/host.ts';
 import { overwriteJson, readJson, writeJsonAtomically } from '../../../proto/runtime/store/atomic-file.ts';
 import { verifiedContent, withChecksum } from '../../../proto/runtime/store/json-checksum.ts';
+import { runSaveIntervalMs } from '../../../proto/schema/absence.ts';
 import type { Downtime } from '../../../proto/schema/rpc/liveness.ts';
 
 /**
@@ -54,6 +55,29 @@ export interface RunFile {
    * failing disk.
    */
   save(run: SavedRun, isIdle: boolean): Promise<void>;
+}
+
+/**
+ * Returns a run that has crashed as if it had been saved at `wallMs`, when it is known to have done something.
+ * A time that is not between the last save and the next one comes from another run, or from another clock.
+ */
+export function extendedRun(run: SavedRun, wallMs: number): SavedRun {
+  const byMs = Math.round(wallMs - run.savedWallMs);
+  const { serversTime, nextSaveMs } = run;
+  if (run.end !== null || byMs <= 0 || byMs > (nextSaveMs ?? 0) + 2 * runSaveIntervalMs) return run;
+  return {
+    ...run,
+    savedMs: run.savedMs + byMs,
+    savedWallMs: run.savedWallMs + byMs,
+    ...(serversTime && { serversTime: { ...serversTime, wallMs: serversTime.wallMs + byMs } }),
+    ...(nextSaveMs !== undefined && { nextSaveMs: Math.max(runSaveIntervalMs, nextSaveMs - byMs) }),
+    recordedForMs: run.recordedForMs + byMs,
+    gaps: run.gaps.map((gap) => ({
+      ...gap,
+      fromAgoMs: gap.fromAgoMs + byMs,
+      untilAgoMs: gap.untilAgoMs + byMs,
+    })),
+  };
 }
 
 async function read(disk: Disk, path: string): Promise<SavedRun | undefined> {

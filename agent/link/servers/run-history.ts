@@ -9,10 +9,10 @@ import type { ResultOf, Rpc } from '../../../proto/rpc/rpc.ts';
 import type { Clock } from '../../../proto/runtime/host.ts';
 import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { Backoff, every } from '../../../proto/runtime/tasks/tasks.ts';
-import type { AbsenceReason, ProcessKill } from '../../../proto/schema/absence.ts';
+import { type AbsenceReason, type ProcessKill, runSaveIntervalMs } from '../../../proto/schema/absence.ts';
 import { clockSetMs } from '../../../proto/schema/constants.ts';
 import type { Downtime, RunReport } from '../../../proto/schema/rpc/liveness.ts';
-import type { RunEnd, RunFile, SavedRun, ServersTime } from './run-file.ts';
+import { extendedRun, type RunEnd, type RunFile, type SavedRun, type ServersTime } from './run-file.ts';
 
 export interface RunHistoryOptions {
   readonly clock: Clock;
@@ -24,6 +24,8 @@ export interface RunHistoryOptions {
   /** When the host booted, on its monotonic clock. Default: 0. */
   readonly bootedMs?: number | undefined;
   readonly previousKill: ProcessKill | null;
+  /** When the previous run observed its last change of a check or service, in Unix milliseconds. Default: 0. */
+  readonly lastChangeWallMs?: number;
 }
 
 interface OwnDowntime extends Omit<Downtime, 'fromAgoMs' | 'untilAgoMs' | 'ranForMs' | 'isStartKnown'> {
@@ -37,10 +39,10 @@ interface OwnDowntime extends Omit<Downtime, 'fromAgoMs' | 'untilAgoMs' | 'ranFo
 }
 
 /**
- * How often the agent saves that it still runs. A crash is dated by the last save, so too early by up to 5 s
- * and the time of one save.
+ * A crash is dated this long after the last change that the agent has observed. The two times reach the leader
+ * in separate calls, whose delays must not turn their order around.
  */
-const saveIntervalMs = 5_000;
+const afterChangeMs = 200;
 /**
  * The shortest downtimes that are reported if the host has not booted. A killed agent that systemd restarts
  * after 2 s has a downtime of up to 7 s, and is not reported. A pause of 20 s may be measured as 19 s.
@@ -93,7 +95,7 @@ export class RunHistory {
   #serversClock: { readonly offsetMs: number; readonly time: ServersTime } | null = null;
   /** When to ask the leader for the time again. */
   #askTimeMs = Number.NEGATIVE_INFINITY;
-  readonly #askTimeBackoff = new Backoff({ firstMs: saveIntervalMs, maxMs: askTimeMsMax });
+  readonly #askTimeBackoff = new Backoff({ firstMs: runSaveIntervalMs, maxMs: askTimeMsMax });
   #ending: Promise<void> | null = null;
   #hasLeader = () => false;
   /**
@@ -136,7 +138,7 @@ export class RunHistory {
     this.#hasLeader = hasLeader;
     const { clock } = this.#options;
     const { signal } = this.#stopping;
-    void every({ clock, signal, intervalMs: saveIntervalMs, firstMs: 0 }, () => this.#send(rpc));
+    void every({ clock, signal, intervalMs: runSaveIntervalMs, firstMs: 0 }, () => this.#send(rpc));
   }
 
   /** Returns the time of the servers in Unix milliseconds, or null while it is not known. */
@@ -188,8 +190,11 @@ export class RunHistory {
   }
 
   /** Takes over the downtimes of the previous run, and adds the downtime between that run and this run. */
-  #continue({ run, isOutdated }: NonNullable<RunFile['found']>): void {
-    const { clock, bootId, bootedMs = 0, previousKill } = this.#options;
+  #continue({ run: saved, isOutdated }: NonNullable<RunFile['found']>): void {
+    const { clock, bootId, bootedMs = 0, previousKill, lastChangeWallMs = 0 } = this.#options;
+    const ranWallMs = lastChangeWallMs + afterChangeMs;
+    // A host without a battery for its clock can boot with an earlier time.
+    const run = ranWallMs < clock.wallMs() ? extendedRun(saved, ranWallMs) : saved;
     const nowMs = clock.nowMs();
     const hasBooted = bootId === null || run.bootId === null ? null : bootId !== run.bootId;
     // The wall clock may be set at any time, so it is used only when the monotonic clock may have restarted.
@@ -327,7 +332,7 @@ export class RunHistory {
     while (!signal.aborted) {
       const isIdle =
         this.#hasLeader() && !this.#wasClockSet() && !this.#downtimes.some(({ isUnsent }) => isUnsent);
-      await Promise.all([this.#save(null, isIdle), sleep(this.#options.clock, saveIntervalMs, signal)]);
+      await Promise.all([this.#save(null, isIdle), sleep(this.#options.clock, runSaveIntervalMs, signal)]);
     }
   }
 

@@ -80,8 +80,18 @@ export function beginRun(
     running,
   }: AgentContext,
   file: RunFile,
+  lastChangeWallMs: number,
 ): RunHistory {
-  const history = new RunHistory({ clock, file, node, nodeId, bootId, bootedMs, previousKill });
+  const history = new RunHistory({
+    clock,
+    file,
+    node,
+    nodeId,
+    bootId,
+    bootedMs,
+    previousKill,
+    lastChangeWallMs,
+  });
   // When the agent stops with an error, save that fact without waiting for the write. The disk may be the
   // cause of the error, and must not delay announcing the error to the cluster.
   running.onFailure(async () => void history.end('error'));

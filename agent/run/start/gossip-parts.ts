@@ -152,7 +152,7 @@ export async function startGossipParts(
 
   const gossip = await host.startGossip(gossipOptions(context, keyringPath, listening));
   running.onStop(() => gossip.stop());
-  runHistory = beginRun(context, runFile);
+  runHistory = beginRun(context, runFile, local.journal.foundWallMs);
   gossip.onMessage((message) => {
     if (message.kind === 'stall') runHistory?.notePause(message.stallMs);
   });

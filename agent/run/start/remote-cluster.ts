@@ -131,7 +131,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
   const { link } = servers;
   running.onStop(() => link.stop());
 
-  const runHistory = beginRun(context, runFile);
+  const runHistory = beginRun(context, runFile, local.journal.foundWallMs);
   const stopping = new AbortController();
   running.onStop(() => stopping.abort());
   const onPause = (pauseMs: number, suspendedMs: number) => {

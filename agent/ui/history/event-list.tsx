@@ -75,7 +75,7 @@ function Line({ line }: { line: EventLine }) {
           </button>
         )}
       </span>
-      <When ms={timeOf(main)} />
+      <When ms={timeOf(main)} isEstimated={main.Event.Estimate !== undefined} />
       {isSingle && hasQuote && <Output text={eventOutputText(main.Event)} lines={3} />}
       {isOpen && (
         <ol class="changes events">

@@ -3,7 +3,8 @@
  * prints the same.
  */
 import type { HealthEvent } from '../../../proto/schema/event.ts';
-import { When } from '../parts/since.tsx';
+import { observedAt } from '../../../proto/schema/event-time.ts';
+import { At, When } from '../parts/since.tsx';
 import { tellFailure } from '../text/failure-story.ts';
 import { formatClock } from '../text/time.ts';
 import { useEvents } from './recorded-events.tsx';
@@ -17,11 +18,14 @@ const evidenceMax = 10;
 export function FailureStorySection({ node, isFailed }: { node: string; isFailed: boolean }) {
   const failure = useEvents({ node, kind: 'node.failed' }, 1)?.Events[0]?.Event;
   if (failure === undefined) return null;
-  const when = <When ms={Date.parse(failure.ObservedAt || failure.Time)} />;
+  const ms = Date.parse(observedAt(failure));
   if (isFailed) {
     return (
       <section class="story bad">
-        <h2>Why it was declared failed at {when}</h2>
+        <h2>
+          Why it was declared failed at <When ms={ms} />
+        </h2>
+        <Limits failure={failure} />
         <Story failure={failure} />
       </section>
     );
@@ -29,10 +33,23 @@ export function FailureStorySection({ node, isFailed }: { node: string; isFailed
   return (
     <details class="story">
       <summary>
-        Its last failure was at {when}. <Return failure={failure} />
+        Its last failure was at <When ms={ms} isEstimated={failure.Estimate !== undefined} />.{' '}
+        <Return failure={failure} />
       </summary>
+      <Limits failure={failure} />
       <Story failure={failure} />
     </details>
+  );
+}
+
+/** Shows between which moments a host has failed whose time of failure is an estimate. */
+function Limits({ failure: { Estimate } }: { failure: HealthEvent }) {
+  if (Estimate === undefined) return null;
+  return (
+    <p>
+      The exact time is not known. It went down between <At ms={Date.parse(Estimate.Earliest)} /> and{' '}
+      <At ms={Date.parse(Estimate.Latest)} />.
+    </p>
   );
 }
 

@@ -43,7 +43,10 @@ export function CheckPage({ node, id }: { node: string; id: string }) {
         ) : (
           <>
             <Status status={isFailed ? 'failed' : check.Status} />{' '}
-            <Since ms={Date.parse(isFailed ? check.NodeSince : check.Since)} />{' '}
+            <Since
+              ms={Date.parse(isFailed ? check.NodeSince : check.Since)}
+              isEstimated={check.NodeSinceEstimated}
+            />{' '}
           </>
         )}
         <span class="quiet">

@@ -113,7 +113,11 @@ const checkColumns: Columns<ListedCheck> = {
   Kind: ({ NodeKind }) => kindTitles[NodeKind],
   Service: ({ ServiceName, ServiceID }) => withInstance(ServiceName, ServiceName, ServiceID),
   For: (check) => (
-    <Since ms={Date.parse(check.NodeState === 'alive' ? check.Since : check.NodeSince)} word="" />
+    <Since
+      ms={Date.parse(check.NodeState === 'alive' ? check.Since : check.NodeSince)}
+      word=""
+      isEstimated={check.NodeSinceEstimated}
+    />
   ),
 };
 

@@ -101,7 +101,8 @@ function Summary({ node, checks }: { node: ListedNode; checks: readonly ListedCh
   return (
     <>
       <p class="lead">
-        <Status status={node.Status} /> {since && <Since ms={Date.parse(since)} />}
+        <Status status={node.Status} />{' '}
+        {since && <Since ms={Date.parse(since)} isEstimated={node.SinceEstimated} />}
         {(Kind !== 'target' || addresses.length === 0) && <span class="quiet">{kindTitles[Kind]}</span>}
         {addresses.map((text) => (
           <Address key={text} text={text} />

@@ -114,6 +114,7 @@ function noteOf({
   State,
   Status: status,
   Since: since,
+  SinceEstimated,
   ShutdownUnconfirmed,
   Address,
   Addresses = [],
@@ -122,7 +123,8 @@ function noteOf({
 }: ListedNode): ComponentChildren {
   if (status === 'shutdown')
     return `${ShutdownUnconfirmed ? 'shutdown unconfirmed' : 'shut down'}, expected back`;
-  if (State !== 'alive') return [status, ' ', <Since key="since" ms={Date.parse(since)} />];
+  if (State !== 'alive')
+    return [status, ' ', <Since key="since" ms={Date.parse(since)} isEstimated={SinceEstimated} />];
   if (status === 'maintenance') return 'in maintenance';
   const { Job, Failing, CheckCount = 0 } = Figures ?? {};
   if (Job) return Job.Schedule;

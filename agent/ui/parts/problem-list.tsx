@@ -63,6 +63,8 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
   const isService = problem.Kind === 'service';
   const notes = (isService ? Related[0] : problem)?.Notes;
   const passes = problem.Passing && group === null;
+  // A service that flaps says nothing about a host on which it runs.
+  const flapping = [...(group === null ? [] : [problem]), ...(problem.Kind === 'node' ? [] : Related)];
   const members = { ...selection, expected: problem.Expected, 'in-group': group?.Key, output: 0 };
   return (
     <li class={problem.Expected ? 'is-expected' : toneOf(passes ? 'warning' : problem.Severity)}>
@@ -72,10 +74,12 @@ function Card({ row, selection }: { row: Row; selection: Params }) {
           short={group === null && problem.Title !== undefined}
         />
         <Title row={row} />
-        {(group === null ? Related : [problem, ...Related]).some(({ Flapping }) => Flapping) && (
-          <span class="badge">flapping</span>
+        {flapping.some(({ Flapping }) => Flapping) && <span class="badge">flapping</span>}
+        {group === null || isService ? (
+          <ProblemSince {...problem} />
+        ) : (
+          <Since ms={Date.parse(group.Since)} isEstimated={group.SinceEstimated} />
         )}
-        {group === null || isService ? <ProblemSince {...problem} /> : <Since ms={Date.parse(group.Since)} />}
       </div>
       {(group === null || problem.Kind !== 'node') && <Output text={cardOutput(row)} lines={3} />}
       {group === null && notes && (
@@ -197,7 +201,8 @@ function RelatedItem({
   isAlone: boolean;
   root: ApiProblem;
 }) {
-  const { Kind, Node, ServiceName, Status: status } = problem;
+  const { Kind, Node, ServiceName } = problem;
+  const status = problem.Passing ? 'warning' : problem.Status;
   if (Kind === 'service') {
     return (
       <li>
@@ -250,7 +255,13 @@ function GroupNodes({ members }: { members: Params }) {
 }
 
 /** Shows for how long a problem has had its severity. */
-function ProblemSince({ Since: since, CriticalSince, HealthySeconds, Passing }: ApiProblem) {
+function ProblemSince({ Since: since, SinceEstimated, CriticalSince, HealthySeconds, Passing }: ApiProblem) {
   if (Passing) return null;
-  return <Since ms={Date.parse(CriticalSince ?? since)} exceptSeconds={CriticalSince ? 0 : HealthySeconds} />;
+  return (
+    <Since
+      ms={Date.parse(CriticalSince ?? since)}
+      exceptSeconds={CriticalSince ? 0 : HealthySeconds}
+      isEstimated={SinceEstimated}
+    />
+  );
 }

@@ -1,4 +1,5 @@
 /** Times that stay correct while the page is open. */
+import { about } from '../../../proto/schema/event-time.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { agentNowWallMs } from '../data/status.ts';
 import { formatFull, formatTime } from '../text/time.ts';
@@ -11,15 +12,21 @@ export function Since({
   ms,
   word = 'for',
   exceptSeconds = 0,
+  isEstimated,
 }: {
   ms: number;
   word?: string;
   exceptSeconds?: number | undefined;
+  isEstimated?: boolean | undefined;
 }) {
   if (!(ms > 0)) return null;
   return (
-    <time class="since" dateTime={new Date(ms).toISOString()} title={`since ${formatFull(ms)}`}>
-      {word} {durationText(agentNowWallMs.value - ms - exceptSeconds * 1_000)}
+    <time
+      class="since"
+      dateTime={new Date(ms).toISOString()}
+      title={`since ${about(isEstimated)}${formatFull(ms)}`}
+    >
+      {word} {about(isEstimated) + durationText(agentNowWallMs.value - ms - exceptSeconds * 1_000)}
     </time>
   );
 }
@@ -37,9 +44,18 @@ export function At({ ms }: { ms: number }) {
  * Shows a local time with its distance from now, such as `20:41:07, 3 min ago`. Only with `isAhead` can it
  * say `in 3 min`, so that a small difference between clocks does not put an event into the future.
  */
-export function When({ ms, isAhead = false }: { ms: number; isAhead?: boolean }) {
+export function When({
+  ms,
+  isAhead = false,
+  isEstimated = false,
+}: {
+  ms: number;
+  isAhead?: boolean;
+  isEstimated?: boolean;
+}) {
   return (
     <span class="when">
+      {about(isEstimated)}
       <At ms={ms} />, <Relative ms={ms} isAhead={isAhead} />
     </span>
   );

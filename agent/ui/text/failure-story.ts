@@ -50,19 +50,33 @@ export function tellFailure(node: string, evidence: unknown): FailureStory | nul
     },
   ];
   return {
-    summary: isCrash
-      ? `The host of ${node} responded, but the agent on it was not running.`
-      : `${node} did not respond to any member: the host was down, or the network to it was.`,
+    summary: summaryOf(node, isCrash, probes),
     steps: steps.sort((a, b) => a.atWallMs - b.atWallMs),
-    doubt: doubtOf(DeclaredBy, Gossip),
+    // An overloaded agent can miss an answer, but it gets no refusal from a running one.
+    doubt: isCrash ? '' : doubtOf(DeclaredBy, Gossip),
   };
+}
+
+/** A refused connection is a response, even if the failure was declared because of a timeout. */
+function summaryOf(node: string, isCrash: boolean, probes: ReadonlyArray<FailedProbe | null>): string {
+  if (isCrash) return `The host of ${node} responded, but the agent on it was not running.`;
+  const wasRefused = probes.some(
+    (probe) => probe?.Tcp === 'refused' || probe?.Helpers.some(({ Result }) => Result === 'refused'),
+  );
+  return wasRefused
+    ? `The agent on ${node} did not answer, and a connection to it was refused: the agent had stopped, or a firewall was in the way.`
+    : `${node} did not respond to any member: the host was down, or the network to it was.`;
 }
 
 function tellProbe(agent: string, { Address, TimeoutMs, Helpers, Tcp }: FailedProbe): string {
   if (Tcp === 'refused') return `${agent} pinged ${Address}: no answer, and the connection was refused.`;
-  const asked =
-    Helpers.length === 0 ? '' : ` ${list(Helpers.map(({ Name }) => Name))} tried too, without an answer.`;
-  return `${agent} pinged ${Address}: no answer within ${TimeoutMs} ms.${asked}`;
+  // A member that has not replied may be down itself, and then has not tried.
+  const report = (result: string, text: string) => {
+    const names = Helpers.filter(({ Result }) => Result === result).map(({ Name }) => Name);
+    return names.length === 0 ? '' : ` ${list(names)} tried too, ${text}.`;
+  };
+  const others = report('nack', 'without an answer') + report('refused', 'and the connection was refused');
+  return `${agent} pinged ${Address}: no answer within ${TimeoutMs} ms.${others}`;
 }
 
 /**

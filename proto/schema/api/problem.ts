@@ -25,6 +25,10 @@ export const problem = z.object({
   Notes: text.optional().describe('The first 500 characters of the notes of the check, if it has any.'),
   Labels: texts,
   Since: text,
+  SinceEstimated: z
+    .boolean()
+    .optional()
+    .describe('True if `Since` is an estimate, because nobody saw the host go down.'),
   CriticalSince: text.optional().describe('Of a critical problem that was a warning before.'),
   HealthySeconds: count.optional().describe('If it has recovered and failed again: the time in between.'),
   Flapping: z

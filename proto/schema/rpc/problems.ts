@@ -193,7 +193,12 @@ export interface ProblemEvents {
   readonly suppressed: string;
 }
 
-export type ListedProblem = Problem & ProblemNotifications & ProblemEvents;
+export type ListedProblem = Problem &
+  ProblemNotifications &
+  ProblemEvents & {
+    /** Set if nobody saw the host go down, so that `sinceWallMs` is an estimate. */
+    readonly isSinceEstimated?: boolean;
+  };
 
 /** An offset in the event log, with the id of that log. */
 export interface LogPosition {

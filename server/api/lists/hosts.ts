@@ -27,6 +27,7 @@ import {
 } from '../../state/catalog/health.ts';
 import { isBehindMaintenance } from '../../state/fsm/availability/record.ts';
 import { maintenanceEndWallMs } from '../../state/fsm/catalog/maintenance-limits.ts';
+import { estimateOf } from '../../state/fsm/estimates.ts';
 import type { SourceRow } from '../../state/fsm/parsed-rows.ts';
 import { hostFactsOf } from '../../state/fsm/problems/host-facts.ts';
 import type { AbsentNode } from '../../state/fsm/problems/state.ts';
@@ -47,6 +48,8 @@ export interface Host {
   readonly facts: HostFacts;
   /** Set for a target that fails during the maintenance of its parent. */
   readonly isBehindMaintenance: boolean;
+  /** Whether the time at which the node has failed is an estimate. */
+  readonly isSinceEstimated?: boolean;
   readonly maintenanceLimits?: ReturnType<State['maintenanceLimits']['get']>;
 }
 
@@ -98,6 +101,7 @@ export function hostsOf(
     const [services, checks] = [catalog.servicesOf(name), catalog.checksOf(name)];
     const absent = row === undefined || row.state === 'left' ? state.absentNodes.get(name) : undefined;
     const live = hostFactsOf(state, name);
+    const goneWallMs = live.stop?.sinceWallMs;
     const common = {
       services,
       checks,
@@ -105,6 +109,8 @@ export function hostsOf(
       // The catalog changes its own map in place.
       facts: live.notPassing.size === 0 ? live : { ...live, notPassing: new Map(live.notPassing) },
       isBehindMaintenance: isBehindMaintenance(state, name),
+      isSinceEstimated:
+        goneWallMs != null && estimateOf(state, { node: name, check: '' }, goneWallMs) !== undefined,
       maintenanceLimits: state.maintenanceLimits.get(name),
     };
     if (absent !== undefined) {

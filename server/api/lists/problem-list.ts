@@ -215,6 +215,7 @@ function* describeGroup({ key, members: problems }: Entry, nodeOf: NodeLookup): 
     Nodes: nodes.length,
     FirstNodes: nodes.slice(0, firstNodesMax),
     Since: isoTime(problems.at(-1)!.sinceWallMs),
+    ...(problems.at(-1)!.isSinceEstimated && { SinceEstimated: true }),
     SharedMeta: shared,
     Services: (yield* sortSliced([...services], byName)).slice(0, servicesMax),
     ServiceCount: services.size,

@@ -12,7 +12,15 @@ import { noEvidence } from '../../../proto/wording/failure-sentence.ts';
 import type { GossipMember } from '../../gossip-view.ts';
 import { isEnrolledAgent } from '../../state/catalog/verified-address.ts';
 import type { CommandBody } from '../../state/fsm/command.ts';
-import { bestEvidence, currentExits, exitMs, type Facts, needsOwnAgent, type RowFacts } from './facts.ts';
+import {
+  bestEvidence,
+  currentExits,
+  exitMs,
+  type Facts,
+  isPortKnown,
+  needsOwnAgent,
+  type RowFacts,
+} from './facts.ts';
 import { isOwnLeave, saysGone, saysUp, wallMsOf } from './observation.ts';
 
 /**
@@ -55,7 +63,7 @@ export function leaveCommand({ name: node, life }: NodeRow, cause: 'leave' | 'op
  * leader, the command includes the time at which members saw the node go.
  */
 export function exitCommand(facts: RowFacts): CommandBody {
-  const { row, leadingMs, wallMs } = facts;
+  const { row, leadingMs, wallMs, estimate } = facts;
   const exits = currentExits(facts);
   // Take the latest of the observed times, because a member that was cut off itself has seen the node as
   // failed for too long.
@@ -67,6 +75,7 @@ export function exitCommand(facts: RowFacts): CommandBody {
   return {
     ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)),
     ...late,
+    ...(exits.length === 0 && estimate && { estimate }),
     ...lastContact(facts),
   };
 }
@@ -226,12 +235,14 @@ function mayHaveLeftWithoutLeader({ reachedAgoMs, isAfterRestart }: RowFacts): b
 }
 
 /** The evidence from the pings of the servers, for a failure about which no agent has sent evidence. */
-function serversEvidence({ row, verification }: RowFacts): FailureEvidence {
+function serversEvidence(facts: RowFacts): FailureEvidence {
+  const { row, verification } = facts;
   const answers = verification?.answers ?? [];
-  if (answers.length === 0) return noEvidence;
+  const isRefused = answers.every(({ result }) => result === 'refused');
+  if (answers.length === 0 || (!isRefused && !isPortKnown(facts))) return noEvidence;
   return {
     ...noEvidence,
-    Reason: answers.every(({ result }) => result === 'refused') ? 'refused' : 'timeout',
+    Reason: isRefused ? 'refused' : 'timeout',
     Address: row.address,
     Witnesses: answers.map(({ server }) => server).sort(),
   };

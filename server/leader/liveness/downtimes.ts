@@ -16,6 +16,7 @@ import type { CommandBody } from '../../state/fsm/command.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import { wallMsOf } from './observation.ts';
+import { estimateCrash } from './unseen-exits.ts';
 
 type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless' | 'servers' | 'clock'>;
 type Absence = NonNullable<NodeExit['current']>;
@@ -243,7 +244,7 @@ export function absenceCommand(
   // it was.
   const isShort = downtime.fromAgoMs - downtime.untilAgoMs < (remote?.failedAfterMs ?? 0);
   if (isShort && downtime.state === 'failed' && downtime.isStartKnown && !downtime.hasBooted) return null;
-  const goneWallMs = wallMsOf(downtime.fromAgoMs, wallMs);
+  const fromWallMs = wallMsOf(downtime.fromAgoMs, wallMs);
   const returnedWallMs = wallMsOf(downtime.untilAgoMs, wallMs);
   // A failure that was logged just after the agent's restart belongs to this downtime, unless the agent had
   // already stopped again.
@@ -252,21 +253,33 @@ export function absenceCommand(
     return null;
   const state = remote?.sleeps || isCordoned(row) ? 'left' : downtime.state;
   const command = { kind: 'node.absence', node, nodeId, state, returnedWallMs } as const;
-  if (isStartCredible(log, node, downtime, returnedWallMs, wallMs))
-    return { ...command, goneWallMs, evidence: { ...evidenceOf(downtime) } };
+  if (isStartCredible(log, node, downtime, returnedWallMs, wallMs)) {
+    // An agent saves the time of an orderly stop, and measures a pause.
+    const start =
+      downtime.state === 'left' || isOrderlyStop(downtime) || downtime.reason === 'paused'
+        ? { goneWallMs: fromWallMs }
+        : estimateCrash(log, row, { reported, dated: downtime }, wallMs);
+    const evidence = { ...evidenceOf(downtime), AbsentMs: returnedWallMs - start.goneWallMs };
+    return { ...command, ...start, evidence };
+  }
   // The start time of the downtime is unknown, so the downtime may have been a quick restart. A leader would
   // have noticed a long absence, so the downtime is logged only if there was no leader shortly before its
   // end, or if the host has booted, which is logged however short it was.
   const wasLeaderless = log.leaderless.some(
-    ([fromWallMs, untilWallMs]) => fromWallMs <= returnedWallMs && untilWallMs >= returnedWallMs - noticedMs,
+    ([lostWallMs, electedWallMs]) =>
+      lostWallMs <= returnedWallMs && electedWallMs >= returnedWallMs - noticedMs,
   );
   // An idle agent still knows that its host has crashed.
   const { reason, startWithinMs = Number.NEGATIVE_INFINITY, hasBooted } = downtime;
   const isReasonKnown =
-    hasBooted && reason !== null && returnedWallMs - goneWallMs <= startWithinMs + noticedMs;
-  return wasLeaderless || hasBooted
-    ? { ...command, goneWallMs: returnedWallMs, evidence: isReasonKnown ? { Absence: reason } : null }
-    : null;
+    hasBooted && reason !== null && returnedWallMs - fromWallMs <= startWithinMs + noticedMs;
+  if (!wasLeaderless && !hasBooted) return null;
+  return {
+    ...command,
+    goneWallMs: returnedWallMs,
+    estimate: { earliestWallMs: fromWallMs, latestWallMs: returnedWallMs },
+    evidence: isReasonKnown ? { Absence: reason } : null,
+  };
 }
 
 function evidenceOf({ reason, kill, fromAgoMs, untilAgoMs }: Downtime): AbsenceEvidence {

@@ -7,6 +7,7 @@ import type { Observation } from '../../../proto/rpc/rpc.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import type { GossipMember } from '../../gossip-view.ts';
 import { isEnrolledAgent } from '../../state/catalog/verified-address.ts';
+import type { Estimate } from '../../state/fsm/estimates.ts';
 import { isOwnLeave, saysGone, saysUp } from './observation.ts';
 import type { Verification } from './verify.ts';
 
@@ -75,6 +76,8 @@ export interface Facts extends TrackedFacts {
   readonly isSelf: boolean;
   /** See `LivenessContext.isAfterRestart`. */
   readonly isAfterRestart: boolean;
+  /** The limits of the time of a failure, if the leader's gossip has never seen the node. */
+  readonly estimate?: Estimate | undefined;
   readonly datacenter: string;
   readonly wallMs: number;
 }
@@ -130,16 +133,22 @@ export function currentExits({ row, observations, reachedAgoMs, rowAgoMs }: RowF
 }
 
 /**
+ * Whether the servers know the gossip port of the node. After a restart they may not, and a ping without an
+ * answer then says nothing about why the node is gone.
+ */
+export function isPortKnown({ row, member }: RowFacts): boolean {
+  return isEnrolledAgent(row) || member !== undefined;
+}
+
+/**
  * Returns the report whose evidence goes into `node.failed`. The agent's own report of an error is preferred
  * to another member's probes.
  */
-export function bestEvidence(
-  { row, verification }: RowFacts,
-  exits: readonly Observation[],
-): Observation | undefined {
+export function bestEvidence(facts: RowFacts, exits: readonly Observation[]): Observation | undefined {
+  const { row, verification } = facts;
   // If the servers' pings timed out, then the refused connection that an observer saw came from a firewall,
   // and does not show that the agent has stopped.
-  const isTimeout = verification?.answers.every(({ result }) => result === 'timeout') ?? false;
+  const isTimeout = isPortKnown(facts) && verification?.answers.every(({ result }) => result === 'timeout');
   const usable = exits.filter(
     ({ evidence }) =>
       evidence !== null && !(isTimeout && (evidence as { Reason?: unknown }).Reason === 'refused'),

@@ -31,11 +31,12 @@ import type { LivenessContext } from './context.ts';
 import { absenceCommand, explainReturn } from './downtimes.ts';
 import { type Facts, lastCallMs, needsOwnAgent } from './facts.ts';
 import { NodeTracker } from './node-tracker.ts';
-import { isOwnLeave, observationOf } from './observation.ts';
+import { aged, isOwnLeave, observationOf } from './observation.ts';
 import { PingRounds } from './ping-rounds.ts';
 import { Reachability } from './reachability.ts';
 import type { RemoteLiveness } from './remote/remote-liveness.ts';
 import { decide, isReplaced } from './rules.ts';
+import { estimateSilence } from './unseen-exits.ts';
 import { verify } from './verify.ts';
 
 const defaults = { reconnectTimeoutMs: 72 * 60 * 60 * 1000, compareIntervalMs: 60_000 };
@@ -261,16 +262,18 @@ export class Liveness {
    * a server who failed or left before that server started.
    */
   async #queryUnknown(): Promise<void> {
-    const { gossip, state } = this.#context;
+    const { clock, gossip, state } = this.#context;
     const inTurn = [...this.#trackers]
       .filter(([node]) => gossip.member(node) === undefined && state().catalog.node(node)?.state === 'alive')
       .sort(([, a], [, b]) => a.queries - b.queries)
       .slice(0, nodesPerQuery);
     if (inTurn.length === 0) return;
     for (const [, tracker] of inTurn) tracker.queries += 1;
+    const askedMs = clock.nowMs();
     const observations = await gossip.ask(inTurn.map(([node]) => node));
+    // Members answer at once, but the query ends only at its timeout.
     for (const observation of observations)
-      this.#trackers.get(observation.node)?.noteObservation(observation);
+      this.#trackers.get(observation.node)?.noteObservation(aged(observation, clock.nowMs() - askedMs));
     for (const [node] of inTurn) this.#consider(node);
   }
 
@@ -320,6 +323,7 @@ export class Liveness {
       isAfterRestart: this.#context.isAfterRestart(),
       isHardToReach: tracker.isHardToReach,
       isSelf: node === name,
+      estimate: row && member?.id !== row.id ? estimateSilence(state(), row, wallMs) : undefined,
       hasAccessControl,
       datacenter,
       wallMs,

@@ -1,5 +1,6 @@
 /** Builds the phrases with which notifications describe their alerts: subject, state and duration. */
 
+import { about } from '../../../proto/schema/event-time.ts';
 import { beginningOf, endOf, withoutEnd } from '../../../proto/text/shorten.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { type Title, titleOf, titleText } from '../../../proto/wording/problem-title.ts';
@@ -73,7 +74,10 @@ function sentenceOf({ kind, alerts, total, note }: Headline): string {
   const [phrase = '', ...otherPhrases] = new Set(
     alerts.map((alert, at) => (isVague(alert, at) ? 'is failing' : phraseOf(alert, kind))),
   );
-  const [part = '', ...otherParts] = new Set(titles.map((title) => title.part));
+  // A group names the service, whichever of its instances fails on each host.
+  const [part = '', ...otherParts] = new Set(
+    alerts.map(({ instance: _, ...alert }) => alertTitle(alert).part),
+  );
   const after = kind === 'steady' ? '' : afterText(alerts, total);
   if (titles[0] === undefined) return `${total} problems`;
   const { around } = titles[0];
@@ -203,7 +207,7 @@ function afterText(shown: readonly ShownAlert[], total: number): string {
   );
   if (!alerts.every(hasEnded) || isLengthUnknown(alerts) || isDurationUncertain(alerts)) return '';
   const isSame = alerts.length === total && new Set(alerts.map((alert) => durationOf([alert], 0))).size === 1;
-  return ` after ${isSame ? '' : 'up to '}${durationOf(alerts, 0)}`;
+  return ` after ${isSame ? '' : 'up to '}${about(isStartEstimated(alerts))}${durationOf(alerts, 0)}`;
 }
 
 /**
@@ -215,7 +219,8 @@ export function timeOf({ alerts, kind, timezone }: Content, atWallMs: number, ti
   if (alerts.length === 0 || kind === 'quorum_back' || kind === 'test' || isDurationUncertain(alerts))
     return '';
   const { startWallMs, endWallMs } = spanOf(alerts);
-  const start = localTime(startWallMs, { atWallMs, timezone });
+  const startTime = localTime(startWallMs, { atWallMs, timezone });
+  const start = about(isStartEstimated(alerts)) + startTime;
   const spanMs = Math.max(0, (endWallMs ?? atWallMs) - startWallMs);
   const span = durationText(spanMs);
   const down = durationOf(alerts, atWallMs);
@@ -225,11 +230,12 @@ export function timeOf({ alerts, kind, timezone }: Content, atWallMs: number, ti
       : `${alerts.length > 1 ? 'each failing for up to' : 'failing for'} ${down} of ${span}`;
   const isShort = spanMs < 60_000 && down === span;
   if (endWallMs === null) return isShort ? `Since ${start}` : `Since ${start} (${duration})`;
-  if (isLengthUnknown(alerts)) return `Until ${start}; the start is not known`;
+  if (isLengthUnknown(alerts)) return `Until ${startTime}; the start is not known`;
   const end = localTime(endWallMs, { atWallMs, timezone });
-  const stated = isShort ? ` and lasted ${duration}` : ` (${duration})`;
-  const length = title.includes(` after ${duration}`) ? '' : stated;
-  if (isShort || end === start) return `Began at ${start}${length}`;
+  const lasted = about(isStartEstimated(alerts)) + duration;
+  const stated = isShort ? ` and lasted ${lasted}` : ` (${duration})`;
+  const length = title.includes(` after ${lasted}`) ? '' : stated;
+  if (isShort || end === startTime) return `Began at ${start}${length}`;
   // The start needs its own zone only if the clocks were changed in between.
   const zone = end.slice(end.lastIndexOf(' '));
   return `From ${start.endsWith(zone) ? start.slice(0, -zone.length) : start} to ${end}${length}`;
@@ -261,6 +267,12 @@ function isLengthUnknown(alerts: readonly Alert[]): boolean {
   return alerts.every(
     ({ status, sinceWallMs, resolvedWallMs }) => status === 'alive' && sinceWallMs === resolvedWallMs,
   );
+}
+
+/** Whether the earliest start of the alerts is an estimate. */
+function isStartEstimated(alerts: readonly ShownAlert[]): boolean {
+  const { startWallMs } = spanOf(alerts);
+  return alerts.some(({ isSinceEstimated, sinceWallMs }) => isSinceEstimated && sinceWallMs === startWallMs);
 }
 
 function isDurationUncertain(alerts: readonly Alert[]): boolean {

@@ -90,6 +90,9 @@ export function listedTitle(
   const resultCause = resultCauseOf(problem, facts);
   const title = titleOf({ ...problem, ...facts, resultCause }, problem.status, problem.output);
   if (!problem.isFlapping) return { ...ofNode, title: titleText(title) };
+  // "Is flapping" would hide that the host is down now.
+  const isDownNow = problem.kind === 'node' && !problem.isPassing;
+  if (isDownNow) return { ...ofNode, title: `${titleText(title)} (flapping)` };
   // A flapping problem is also listed while its check passes, so "is down" would be untrue.
   return {
     ...ofNode,

@@ -7,6 +7,7 @@
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import type { Catalog } from '../../state/catalog/catalog.ts';
+import { type EstimatesState, estimateOf } from '../../state/fsm/estimates.ts';
 import type { QueuedNotification } from '../../state/fsm/notify/notifications.ts';
 import { type Alert, alertsMax, type Notification, phaseOf } from '../notification.ts';
 import { ackUrl } from './ack-links.ts';
@@ -21,16 +22,22 @@ interface Sender {
   readonly path?: string;
   /** Without a catalog, every node is worded as a host. */
   readonly catalog?: Catalog;
+  /** Without them, no time is worded as an estimate. */
+  readonly estimates?: EstimatesState;
 }
 
 export function notificationOf(
   queued: QueuedNotification,
   config: NotifyConfig,
-  { logId, linkKey, limitsLinks, path, catalog }: Sender,
+  { logId, linkKey, limitsLinks, path, catalog, estimates }: Sender,
 ): Notification {
   const { sequence: _, lane: __, createdWallMs, epoch, open, hasNoAckLink, covers: ___, ...said } = queued;
   const { receiver, incident, number } = queued;
-  const withFacts = (alert: Alert) => ({ ...alert, ...(catalog && nodeFactsOf(catalog, alert)) });
+  const withFacts = (alert: Alert) => ({
+    ...alert,
+    ...(catalog && nodeFactsOf(catalog, alert)),
+    ...(estimates && estimateOf(estimates, alert, alert.sinceWallMs) && { isSinceEstimated: true }),
+  });
   const alerts = queued.alerts.map(withFacts);
   const url = config.pageUrl === '' ? '' : `${config.pageUrl}${path ?? pathOf(alerts)}`;
   const canBeTaken = phaseOf(queued.kind) === 'firing' && queued.kind !== 'summary' && !hasNoAckLink;

@@ -38,7 +38,7 @@ export const level8: Step = {
     was(restoredReceivers, () => []),
     was(isStorable, (resource) => resource !== 'definitions'),
     was(ownersOfItem, () => []),
-    was(absenceSentence, (evidence) => absenceSentence(evidence, 'cut')),
+    was(absenceSentence, (evidence) => absenceSentence(evidence, { precision: 'cut' })),
   ],
   migrate(state) {
     const { acl, applied, catalog } = state;

@@ -17,6 +17,7 @@ import { receipts } from './level-9-receipts.ts';
 import { secrets } from './level-9-secrets.ts';
 import { silenceEvents } from './level-9-silence-events.ts';
 import { snapshots } from './level-9-snapshots.ts';
+import { times } from './level-9-times.ts';
 import { uplink } from './level-9-uplink.ts';
 import { zones } from './level-9-zones.ts';
 import { type Step, was } from './step.ts';
@@ -32,6 +33,7 @@ const parts = [
   secrets,
   silenceEvents,
   snapshots,
+  times,
   uplink,
   zones,
 ];

@@ -32,9 +32,9 @@ test('the evidence of a failure becomes a story in the order of time', () => {
     'db-1 did not respond to any member: the host was down, or the network to it was.',
   );
   expect(story.steps.map(({ text }) => text)).toEqual([
-    'web-1 pinged 10.0.0.7:8301: no answer within 500 ms. web-2 and web-3 tried too, without an answer.',
+    'web-1 pinged 10.0.0.7:8301: no answer within 500 ms. web-2 tried too, without an answer.',
     'web-1 suspected that it had failed. web-2 could not reach it either.',
-    'web-1 pinged 10.0.0.7:8301: no answer within 500 ms. web-2 and web-3 tried too, without an answer.',
+    'web-1 pinged 10.0.0.7:8301: no answer within 500 ms. web-2 tried too, without an answer.',
     'web-1 declared it failed: in 4 s it did not contradict.',
   ]);
   expect(story.doubt).toBe('');
@@ -44,6 +44,16 @@ test('a refused connection means that only the agent is gone', () => {
   const refused = { ...evidence, Reason: 'refused' };
   expect(tellFailure('db-1', refused)?.summary).toBe(
     'The host of db-1 responded, but the agent on it was not running.',
+  );
+});
+
+test.each([
+  ['the last probe', { LastProbe: { ...probe, Tcp: 'refused' } }],
+  ['the first probe', { FirstProbe: { ...probe, Tcp: 'refused' } }],
+  ['a helper', { LastProbe: { ...probe, Helpers: [{ Name: 'web-2', Result: 'refused' }] } }],
+])('a host is not called down after a timeout if it has refused %s', (_, probes) => {
+  expect(tellFailure('db-1', { ...evidence, Gossip: { ...gossip, ...probes } })?.summary).toBe(
+    'The agent on db-1 did not answer, and a connection to it was refused: the agent had stopped, or a firewall was in the way.',
   );
 });
 

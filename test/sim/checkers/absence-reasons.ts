@@ -57,7 +57,9 @@ export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]
         : AbsentMs === undefined
           ? Absence === undefined || absences.some((absence) => trueReason(absence) === Absence)
           : absences.some((first, at) =>
-              absences.slice(at).some((last) => fits(evidence, first, last, history)),
+              absences
+                .slice(at)
+                .some((last) => fits(evidence, first, last, history, exit.Estimate !== undefined)),
             );
     const mayLackDuration = Absence === 'host_crashed' && absences[0]?.isClient;
     if (!isTrue || (AbsentMs === undefined && isClear && !mayLackDuration))
@@ -83,6 +85,7 @@ function fits(
   first: Absence,
   last: Absence,
   { cutOff }: NodeHistory,
+  isEstimated: boolean,
 ): boolean {
   const excessMs = AbsentMs - (last.untilMs - first.fromMs);
   const earlyMs = first.cause === 'kill' ? earlyMsOf(first) : 0;
@@ -90,7 +93,9 @@ function fits(
   // A host that was already cut off when its agent ended was also gone for two causes.
   const hasSeveralCauses = first !== last || cutOff.covers(first.fromMs, first.fromMs);
   const isReasonRight = Absence === trueReason(first) || (Absence === undefined && hasSeveralCauses);
-  return isReasonRight && excessMs >= -timerMs && excessMs <= earlyMs + startMs;
+  // An estimate may be the moment at which the servers went down, before they could notice the crash.
+  const lateMs = isEstimated ? verdictMs : timerMs;
+  return isReasonRight && excessMs >= -lateMs && excessMs <= earlyMs + startMs;
 }
 
 export function trueReason({ cause, hasBooted }: Absence): AbsenceReason | undefined {

@@ -326,7 +326,9 @@ test.each([1, 3])(
     await clock.settleFor(90_000);
     expect(['a1', 'interval', 'schedule'].flatMap((node) => pagedAfter(node, 0))).toEqual([]);
     // A single server saves the time to its disk only once a minute, and other servers every 5 s.
-    const goneSeconds = Number(/Gone for (\d+) s: the host lost power/.exec(statements(system))?.[1]);
+    const goneSeconds = Number(
+      /Gone for (?:about )?(\d+) s: the host lost power/.exec(statements(system))?.[1],
+    );
     expect(goneSeconds).toBeGreaterThanOrEqual(8);
     expect(goneSeconds).toBeLessThanOrEqual(8 + (servers === 1 ? 61 : 6));
     // Only the jump of the clock really had that length.
@@ -405,5 +407,5 @@ test('a power cut without a quorum has its real length if the clock of the host 
   follower.host.shiftWallClock(minuteMs);
   for (const server of [follower, leader]) server.start();
   await clock.settleFor(30_000);
-  expect(statements(system)).toMatch(/Gone for [3-8](\.\d)? s: the host lost power/);
+  expect(statements(system)).toMatch(/Gone for (about )?[3-8](\.\d)? s: the host lost power/);
 });

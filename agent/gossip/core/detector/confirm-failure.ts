@@ -177,10 +177,19 @@ export class FailureConfirmation {
   }
 
   #declareFailed(suspicion: Suspicion, result: ProbeResult): void {
-    const reason: LocalFailure['reason'] = isRefused(result) ? 'refused' : 'timeout';
+    const reason: LocalFailure['reason'] = isPortClosed(result) ? 'refused' : 'timeout';
     this.#options.counters.add(`failures_by_${reason}`);
     this.#options.memberUpdates.declareFailed({ suspicion, reason, evidence: result.evidence });
   }
+}
+
+/**
+ * One refusal is too little to fail a member early, but it is the reason for a failure if no helper has found
+ * otherwise. There may be no helper at all, as in a small cluster whose server is down.
+ */
+function isPortClosed(result: ProbeResult): boolean {
+  const isContradicted = result.evidence.helpers.some((helper) => helper.result === 'nack');
+  return isRefused(result) || (result.evidence.tcp === 'refused' && !isContradicted);
 }
 
 function isRefused({ answered, refusedBy }: ProbeResult): boolean {

@@ -28,6 +28,7 @@ import type { NodeSet } from '../../../state/catalog/value-index.ts';
 import { appliedNodeError } from '../../../state/fsm/catalog/nodes.ts';
 import { causingRootOf } from '../../../state/fsm/causes/held-back.ts';
 import { isUnenrolledName, silencesAfterForceLeave } from '../../../state/fsm/enrollment/retire-node.ts';
+import { estimateOf } from '../../../state/fsm/estimates.ts';
 import { ruleOf } from '../../../state/fsm/former-rules.ts';
 import { listOpenProblemsInSteps } from '../../../state/fsm/problems/list.ts';
 import { namesOf } from '../../../state/fsm/problems/servers.ts';
@@ -231,6 +232,7 @@ export async function readProblems(
     return yield* openProblems(linked, access, (problem) => ({
       ...notifications(problem),
       ...eventsOf(problem),
+      ...(estimateOf(state, problem, problem.sinceWallMs) && { isSinceEstimated: true }),
     }));
   }
   return { problems: await runSliced(context.clock, steps(), 'reads'), ...counts };

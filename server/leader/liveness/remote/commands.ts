@@ -4,6 +4,7 @@ import type { RemoteRow } from '../../../../proto/schema/catalog.ts';
 import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { noEvidence } from '../../../../proto/wording/failure-sentence.ts';
 import type { CommandBody } from '../../../state/fsm/command.ts';
+import type { Estimate } from '../../../state/fsm/estimates.ts';
 import { failCommand, leaveCommand } from '../commands.ts';
 import { wallMsOf } from '../observation.ts';
 import type { Verdict } from './links.ts';
@@ -13,6 +14,8 @@ export interface Failure extends Verdict {
   readonly contact: { readonly server: string; readonly wallMs: number } | null;
   /** Whether no later contact can be missing. Only then does the absence count from `contact`. */
   readonly isLastContactKnown: boolean;
+  /** The limits of the time of the failure, if the servers have been down since the last contact. */
+  readonly estimate?: Estimate | undefined;
 }
 
 /**
@@ -25,7 +28,7 @@ export function failureCommands(
   hostsMax: number,
 ): CommandBody[] {
   const Witnesses = [...witnesses].sort();
-  const bodyOf = ({ row, link, contact, reachedInSite, isLastContactKnown }: Failure) => {
+  const bodyOf = ({ row, link, contact, reachedInSite, isLastContactKnown, estimate }: Failure) => {
     const evidence: FailureEvidence = {
       ...noEvidence,
       Reason: 'timeout',
@@ -39,7 +42,11 @@ export function failureCommands(
       ...(link === 'servers' && { AllRemoteLost: true }),
     };
     const { kind: _, ...body } = failCommand(row, evidence);
-    return { ...body, ...(contact && isLastContactKnown && { contactWallMs: contact.wallMs }) };
+    return {
+      ...body,
+      ...(contact && isLastContactKnown && { contactWallMs: contact.wallMs }),
+      ...(estimate && { estimate }),
+    };
   };
   const commands = failures
     .filter(({ link }) => link === null)

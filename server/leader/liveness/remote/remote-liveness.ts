@@ -22,6 +22,7 @@ import { identityOf, leaveCommand } from '../commands.ts';
 import type { LivenessContext } from '../context.ts';
 import { exitMs } from '../facts.ts';
 import { wallMsOf } from '../observation.ts';
+import { estimateSilence } from '../unseen-exits.ts';
 import { type Failure, failureCommands, stopCommand } from './commands.ts';
 import { LateReturns } from './late-returns.ts';
 import { judge, type LinkView, recoveryCommands } from './links.ts';
@@ -283,7 +284,13 @@ export class RemoteLiveness implements Presence {
     const failures = judge(view, overdue).map((verdict): Failure => {
       const { contact = null, isLastContactKnown = false } = this.#trackers.get(verdict.row.name) ?? {};
       const wallMs = wallMsOf(clock.nowMs() - (contact?.atMs ?? 0), clock.wallMs());
-      return { ...verdict, contact: contact && { server: contact.server, wallMs }, isLastContactKnown };
+      const estimate = contact === null ? estimateSilence(state(), verdict.row, clock.wallMs()) : undefined;
+      return {
+        ...verdict,
+        contact: contact && { server: contact.server, wallMs },
+        isLastContactKnown,
+        estimate,
+      };
     });
     return [...recoveries, ...failureCommands(failures, witnesses, writesMax)];
   }

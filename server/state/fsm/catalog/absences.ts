@@ -13,12 +13,15 @@
 import * as z from 'zod';
 import { boundedName, unixMs } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
+import { estimate, estimateFields, keptEstimate } from '../estimates.ts';
+import { ruleOf } from '../former-rules.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { eventEvidence } from '../table.ts';
 import { putCheck } from './checks.ts';
 import { cascadeOf, tellRowsGo } from './listed-rows.ts';
 import { failureFields, returnFields } from './node-event-fields.ts';
 import { isReturnRecorded, type NodeExitsState, recordExit } from './node-exits.ts';
+import { dateAbsence } from './nodes.ts';
 import { putService } from './services.ts';
 
 export const nodeAbsenceBody = z.object({
@@ -26,6 +29,8 @@ export const nodeAbsenceBody = z.object({
   nodeId: boundedName,
   state: z.enum(['failed', 'left']),
   goneWallMs: unixMs,
+  /** Set if `goneWallMs` is an estimate. */
+  estimate: estimate.optional(),
   returnedWallMs: unixMs,
   /** Why the node was gone, as `AbsenceEvidence`; null if that is not known. */
   evidence: eventEvidence,
@@ -43,13 +48,15 @@ export function applyNodeAbsence(
   if (row === undefined || row.external || row.id !== body.nodeId || row.state !== 'alive') return unchanged;
   if (isReturnRecorded(change.state, row.name, body.returnedWallMs)) return unchanged;
   const { life, name: Node } = row;
-  const { state } = body;
-  const ObservedAt = new Date(body.goneWallMs).toISOString();
+  const { state, goneWallMs } = body;
+  const limits = ruleOf(change.state, keptEstimate)(body.estimate);
+  const ObservedAt = new Date(goneWallMs).toISOString();
   const losesRows = state === 'left' && !change.state.servers.has(row.id);
   if (losesRows) tellRowsGo(change, Node, true, cascadeOf({ ObservedAt }));
   const offset = change.emit({
     Kind: `node.${state}`,
     ObservedAt,
+    ...estimateFields(limits, goneWallMs),
     Node,
     From: 'alive',
     To: state,
@@ -58,11 +65,12 @@ export function applyNodeAbsence(
     ...(state === 'failed' && failureFields(null)),
     Life: life,
   });
-  recordExit(change, row, offset, { state, goneWallMs: body.goneWallMs });
+  recordExit(change, row, offset, { state, goneWallMs, ...(limits && { estimate: limits }) });
   const services = change.catalog.servicesOf(Node);
   const checks = change.catalog.checksOf(Node);
   if (losesRows) change.catalog.clearNode(Node, change.index);
   change.catalog.putNode({ ...row, life: life + 1, modifyIndex: change.index });
+  ruleOf(change.state, dateAbsence)(change, Node, body.returnedWallMs);
   const returned = { ObservedAt: new Date(body.returnedWallMs).toISOString(), Cause: 'late' } as const;
   change.emit({
     Kind: state === 'failed' ? 'node.recovered' : 'node.joined',
@@ -70,7 +78,7 @@ export function applyNodeAbsence(
     From: state,
     To: 'alive',
     Life: life + 1,
-    ...returnFields(change.state, body.evidence),
+    ...returnFields(change.state, body.evidence, limits !== undefined),
     ...returned,
   });
   if (!losesRows) return {};

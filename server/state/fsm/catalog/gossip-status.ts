@@ -9,6 +9,7 @@ import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { WireBody } from '../../../../proto/schema/command.ts';
 import { agentIdentity } from '../../../../proto/schema/journal.ts';
 import type { Change } from '../change.ts';
+import { type Estimate, estimate, estimateFields, keptEstimate } from '../estimates.ts';
 import { ruleOf } from '../former-rules.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { expectBack, unconfirmedLeaveText } from '../problems/nodes.ts';
@@ -73,6 +74,8 @@ export const nodeFailedBody = z.object({
   observedWallMs: unixMs.optional(),
   /** When a server last heard from the node, if that is known. */
   contactWallMs: unixMs.optional(),
+  /** Set if nobody saw the node go, because the servers were down. */
+  estimate: estimate.optional(),
 });
 
 export function applyNodeFailed(
@@ -82,12 +85,15 @@ export function applyNodeFailed(
   const row = rowInLife(change, body);
   if (row?.state !== 'alive') return unchanged;
   change.catalog.putNode({ ...row, state: 'failed', modifyIndex: change.index });
-  updateSerfHealth(change, row.name, 'critical', failedOutput);
   const { observedWallMs, contactWallMs } = body;
+  updateSerfHealth(change, row.name, 'critical', failedOutput, observedWallMs);
+  const goneWallMs = observedWallMs ?? change.wallMs;
+  const limits = silenceEstimate(change, body);
   const fields = failureFields(body.evidence, row.remote !== undefined);
   const offset = change.emit({
     Kind: 'node.failed',
     ...(observedWallMs !== undefined && { ObservedAt: new Date(observedWallMs).toISOString() }),
+    ...estimateFields(limits, goneWallMs),
     Node: row.name,
     From: row.state,
     To: 'failed',
@@ -95,16 +101,25 @@ export function applyNodeFailed(
     ...fields,
     Life: row.life,
   });
-  const goneWallMs = observedWallMs ?? change.wallMs;
   const { Reason, DeclaredBy } = fields.Evidence;
   recordExit(change, row, offset, {
     state: 'failed',
     goneWallMs,
+    ...(limits && { estimate: limits }),
     ...(contactWallMs !== undefined && { contactWallMs }),
     // Evidence that no agent has declared comes from the pings that the servers have just sent.
     ...(Reason === 'refused' && { refusedWallMs: DeclaredBy === '' ? change.wallMs : goneWallMs }),
   });
   return {};
+}
+
+/** A host that nobody saw go is dated by the command, whose time is a little later than the leader's decision. */
+export function silenceEstimate(
+  { state, wallMs }: Change,
+  body: z.infer<typeof nodeFailedBody>,
+): Estimate | undefined {
+  const given = ruleOf(state, keptEstimate)(body.estimate);
+  return given && { ...given, latestWallMs: wallMs };
 }
 
 /**
@@ -121,7 +136,8 @@ export function applyNodeLeft(
   change.catalog.putNode({ ...row, state: 'left', modifyIndex: change.index });
   const { observedWallMs } = body;
   const ObservedAt = observedWallMs === undefined ? '' : new Date(observedWallMs).toISOString();
-  if (change.state.servers.has(row.id)) updateSerfHealth(change, row.name, 'critical', leftOutput);
+  if (change.state.servers.has(row.id))
+    updateSerfHealth(change, row.name, 'critical', leftOutput, observedWallMs);
   else clearNode(change, row.name, true, cascadeOf({ ObservedAt }));
   const offset = change.emit({
     Kind: 'node.left',

@@ -21,10 +21,14 @@ export function failureFields(
 
 /**
  * The fields of `node.recovered` and `node.joined`. `Output` is '' unless the evidence says why the node was
- * gone.
+ * gone. `isEstimated` says that the start of the absence is an estimate.
  */
-export function returnFields(state: RuledState, evidence: unknown): Pick<HealthEvent, 'Output' | 'Evidence'> {
+export function returnFields(
+  state: RuledState,
+  evidence: unknown,
+  isEstimated = false,
+): Pick<HealthEvent, 'Output' | 'Evidence'> {
   // Most joins have no evidence, and a failed parse is slow.
   const Evidence = evidence === null ? null : (absenceEvidence.safeParse(evidence).data ?? null);
-  return { Output: ruleOf(state, absenceSentence)(Evidence), Evidence };
+  return { Output: ruleOf(state, absenceSentence)(Evidence, { isEstimated }), Evidence };
 }

@@ -7,13 +7,18 @@ import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { Change } from '../change.ts';
+import { estimate } from '../estimates.ts';
 import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable, eventEvidence, sortedEntries } from '../table.ts';
 import { failureFields } from './node-event-fields.ts';
 
-const pastAbsence = z.object({ goneWallMs: z.number(), returnedWallMs: z.number() });
+const pastAbsence = z.object({
+  goneWallMs: z.number(),
+  returnedWallMs: z.number(),
+  estimate: estimate.optional(),
+});
 
 const nodeExit = z.object({
   /** The `life` of the node that ended with its last `node.failed` or `node.left` event. */
@@ -27,6 +32,8 @@ const nodeExit = z.object({
     .object({
       state: z.enum(['failed', 'left']),
       goneWallMs: z.number(),
+      /** Set if `goneWallMs` is an estimate. */
+      estimate: estimate.optional(),
       /** When a server last heard from the agent before the failure. */
       contactWallMs: z.number().optional(),
       /** When the host answered that the port of its agent was closed. */
@@ -76,6 +83,8 @@ export const nodeExitsTable = defineTable({
       contactWallMs: true,
       refusedWallMs: true,
       returnedWallMs: true,
+      earliestWallMs: true,
+      latestWallMs: true,
     }),
   commands: {
     'node.evidence': { schema: nodeEvidenceBody, apply: applyNodeEvidence },
@@ -89,7 +98,11 @@ export const nodeExitsTable = defineTable({
     const exit = Kind === 'node.recovered' || Kind === 'node.joined' ? nodeExits.get(Node) : undefined;
     if (exit?.current == null) return false;
     const returnedWallMs = Cause === 'late' ? Date.parse(ObservedAt) : wallMs;
-    const past = [{ goneWallMs: exit.current.goneWallMs, returnedWallMs }, ...exit.past].slice(0, pastMax);
+    const { goneWallMs, estimate } = exit.current;
+    const past = [{ goneWallMs, returnedWallMs, ...(estimate && { estimate }) }, ...exit.past].slice(
+      0,
+      pastMax,
+    );
     nodeExits.set(Node, { ...exit, current: null, past });
     return true;
   },

@@ -5,6 +5,7 @@ import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../../proto/schema/constants.ts';
 import type { EventCause, HealthEvent } from '../../../../proto/schema/event.ts';
 import type { AgentIdentity } from '../../../../proto/schema/journal.ts';
+import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { deleteIn } from '../../catalog/by-node.ts';
 import { removedMax } from '../availability/state.ts';
 import type { Change } from '../change.ts';
@@ -164,10 +165,16 @@ export function keepTitle({ catalog: { removedTitles } }: Change, { name, title 
 
 /**
  * Writes Consul's `serfHealth` check, which shows the node's state in gossip. Emits no check event, because
- * the node events already report that state.
+ * the node events already report that state. `observedWallMs` is the time of a change that is logged late.
  */
-export function updateSerfHealth(change: Change, node: string, status: string, output: string): void {
-  writeCheck(change, {
+export function updateSerfHealth(
+  change: Change,
+  node: string,
+  status: string,
+  output: string,
+  observedWallMs?: number,
+): void {
+  const row = {
     node,
     id: serfHealth,
     name: builtInChecks.serfHealth.name,
@@ -179,7 +186,20 @@ export function updateSerfHealth(change: Change, node: string, status: string, o
     serviceTags: [],
     type: '',
     definition: {},
-  });
+  };
+  writeCheck(change, row, 'newest', ruleOf(change.state, observedTime)(observedWallMs));
+}
+
+/** Returns the `lastChange` of `serfHealth`, or '' for the time of the command. */
+export function observedTime(observedWallMs: number | undefined): string {
+  return isoTime(observedWallMs ?? null);
+}
+
+/** Lets a node be alive only since the end of an absence that is logged afterwards, unless it has returned again since. */
+export function dateAbsence(change: Change, node: string, returnedWallMs: number): void {
+  const row = change.catalog.check(node, serfHealth);
+  if (row !== undefined && Date.parse(row.lastChange) < returnedWallMs)
+    change.catalog.putCheck({ ...row, lastChange: isoTime(returnedWallMs), modifyIndex: change.index });
 }
 
 function isLivingAgent(row: NodeRow): boolean {

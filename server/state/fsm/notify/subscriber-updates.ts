@@ -10,6 +10,7 @@ import type { ShapeOf } from '../../../../proto/schema/bounded.ts';
 import { earlierStatesMax } from '../../../../proto/schema/constants.ts';
 import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto/schema/event.ts';
 import type { Change } from '../change.ts';
+import { estimateFields, estimateOf } from '../estimates.ts';
 import type { SkippedIndexesState } from '../events/skipped-indexes.ts';
 import { type MemberState, siteOrMetaOf } from '../site-members.ts';
 import { text, texts } from './fields.ts';
@@ -136,7 +137,12 @@ export function applyUpdate(
   }
   if (To === 'passing' || subject === null) return;
   const Site = siteOrMetaOf(change.state, subject.Node);
-  emit('opened', subject, Site === '' ? {} : { Evidence: { ...subject.Evidence, Site } });
+  const names = { node: subject.Node, check: subject.Check, serviceName: subject.ServiceName };
+  const observedWallMs = Date.parse(ObservedAt);
+  emit('opened', subject, {
+    ...estimateFields(estimateOf(change.state, names, observedWallMs), observedWallMs),
+    ...(Site !== '' && { Evidence: { ...subject.Evidence, Site } }),
+  });
   announced.set(name, change.events.at(-1)!);
 }
 

@@ -81,6 +81,8 @@ export function findOpenProblems(
 function flappingRows(state: Readonly<State>, { clusterMs }: Now): Set<ProblemRow> {
   const rows = flappingAt(state.notify.flaps, clusterMs).flatMap(({ key, severity }) => {
     const row = rowWithKey(state, key);
+    // The check of a host that is gone neither flaps nor passes: it has no results.
+    if (row?.subject.check && state.catalog.node(row.subject.node)?.state !== 'alive') return [];
     // A warning that flaps must not hide that its check is critical now.
     return !row || (severity === 'warning' && row.ended === null && row.status !== 'warning') ? [] : row;
   });

@@ -11,6 +11,7 @@ import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { shownCheckName } from '../../../../proto/wording/plain-words.ts';
 import type { Instance, ServiceInstances } from '../../catalog/discovery.ts';
 import { causeFields } from '../cause-fields.ts';
+import { estimateFields, estimateOf } from '../estimates.ts';
 import { ruleOf } from '../former-rules.ts';
 import { causesAmongBlockers } from './dependent-blockers.ts';
 import { end, type Moment, momentOf, pause, put } from './lifecycle.ts';
@@ -86,7 +87,9 @@ export function updateService(change: ProblemChange, name: string): void {
   const wallMs = cause && Math.min(change.wallMs, Math.max(cause.wallMs, known ? lastTurnWallMs(known) : 0));
   if (minimums.size > 0 && hasTurned) {
     const [From, To] = isBad ? ['passing', 'critical'] : ['critical', 'passing'];
-    const observed = wallMs && { ObservedAt: isoTime(wallMs) };
+    const estimate =
+      wallMs && isBad ? estimateOf(state, { node: '', check: '', serviceName: name }, wallMs) : undefined;
+    const observed = wallMs && { ObservedAt: isoTime(wallMs), ...estimateFields(estimate, wallMs) };
     change.emit({
       Kind: 'service.changed',
       Service: name,

@@ -9,10 +9,11 @@ import { isRemoteHost, isSite, type NodeRow, type RemoteRow } from '../../../../
 import type { EventDraft } from '../../../../proto/schema/event.ts';
 import { nodeDependenciesKey } from '../../catalog/dependents.ts';
 import { isExpectedToAnswer } from '../../catalog/site-counts.ts';
-import { applyNodeFailed, nodeFailedBody } from '../catalog/gossip-status.ts';
+import { applyNodeFailed, nodeFailedBody, silenceEstimate } from '../catalog/gossip-status.ts';
 import { failureFields } from '../catalog/node-event-fields.ts';
 import type { NodeExitsState } from '../catalog/node-exits.ts';
 import type { Change } from '../change.ts';
+import { estimateFields } from '../estimates.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { hostsOfSite } from '../site-members.ts';
 import { commandList, count, eventEvidence } from '../table.ts';
@@ -40,7 +41,7 @@ export function applyLinkFailed(change: SiteChange, { link, hosts }: LinkFailedB
     if (link === 'servers' && !state.remoteOutage?.isOpen)
       state.remoteOutage = { isOpen: true, changedClusterMs: state.clusterMs };
     const site = catalog.node(row.remote.site);
-    if (isSite(site)) failSite(change, site, link, failure.evidence);
+    if (isSite(site)) failSite(change, site, link, failure);
     applyNodeFailed(change, failure);
     if (isSite(site) || link === 'servers') putFailedWith(change, catalog.node(row.name)!, link);
     if (row.state === 'failed' && row.failedWith !== link) emitEvidence(change, row, failure.evidence);
@@ -48,20 +49,28 @@ export function applyLinkFailed(change: SiteChange, { link, hosts }: LinkFailedB
   return {};
 }
 
-function failSite(change: SiteChange, site: NodeRow, link: LinkFailedBody['link'], evidence: unknown): void {
+function failSite(
+  change: SiteChange,
+  site: NodeRow,
+  link: LinkFailedBody['link'],
+  failure: LinkFailedBody['hosts'][number],
+): void {
   const { catalog, state } = change;
   const { name, life } = site;
   const failedWith = link === 'servers' ? link : undefined;
   // A failed site changes only if the servers are reachable again, and the site is not.
   if (site.state === 'failed' && (link === 'servers' || site.failedWith === undefined)) return;
   const hosts = hostsOfSite(catalog, name).filter(isExpectedToAnswer);
-  const { ReachedInSite: _, ...ofHost } = failureFields(evidence, true).Evidence;
+  const { ReachedInSite: _, ...ofHost } = failureFields(failure.evidence, true).Evidence;
   const Evidence = { ...ofHost, Address: name };
   const fields = { Node: name, Output: siteFailureText(name, hosts, link), Evidence, Life: life };
   if (site.state === 'failed') {
     putSite(change, site);
     change.emit({ Kind: 'node.evidence', ...fields, Ref: state.siteFailures.get(name)?.offset ?? 0 });
-  } else beginFailure(change, site, hosts, { Cause: 'probe', ...fields }, failedWith);
+    return;
+  }
+  const time = estimateFields(silenceEstimate(change, failure), change.wallMs);
+  beginFailure(change, site, hosts, { Cause: 'probe', ...fields, ...time }, failedWith);
 }
 
 /** Fails a site that is alive. `hosts` are those for which the site stands. */

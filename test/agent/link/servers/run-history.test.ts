@@ -63,6 +63,18 @@ const summaryOf = (downtime: Downtime) =>
   `${downtime.state} ${downtime.reason} ${downtime.fromAgoMs - downtime.untilAgoMs}`;
 
 test.each([
+  ['after the last save', 1_000, 60_800],
+  ['before the last save', 10_000, 62_000],
+  ['long after the next save, by another clock', -30_000, 62_000],
+])('a crash is dated after the last change of a check %s', async (_, beforeCrashMs, lengthMs) => {
+  await start();
+  const lastChangeWallMs = clock.wallMs() - beforeCrashMs;
+  await stayDown(60_000);
+  await start({ lastChangeWallMs });
+  expect(sent.map(summaryOf)).toEqual([`failed agent_killed ${lengthMs}`]);
+});
+
+test.each([
   [null, {}, 'failed agent_killed 62000'],
   [null, { bootId: 'second' }, 'failed host_crashed 62000'],
   ['left', {}, 'left agent_restarted 60000'],

@@ -69,6 +69,25 @@ test('a downtime that no leader saw becomes two events with their own times, onc
   expect(report(downtimeOf(hourMs, 20_000), wallMs + 700)).toEqual([]);
 });
 
+// Times are seconds before the report. The agent has saved its record at 100, and is back since 10.
+test.each<[string, Partial<Downtime>, number, number, [number, number] | undefined]>([
+  ['the servers went down just after the last save', {}, 97, 97, [100, 90]],
+  ['the servers were down already', {}, 200, 100, [100, 90]],
+  ['the servers went down after the next save was due', {}, 85, 90, [100, 90]],
+  ['the agent was idle', { isStartKnown: false, startWithinMs: 600_000 }, 50, 50, [80, 10]],
+  ['the agent could not save', { isStartKnown: false, reason: null }, 97, 10, [100, 10]],
+  ['the agent was stopped in order', { reason: 'agent_restarted' }, 97, 100, undefined],
+  ['the agent was paused', { reason: 'paused' }, 97, 100, undefined],
+])('the time of an unseen failure if %s', (_, fields, leaderlessS, goneS, limitsS) => {
+  const { wallMs } = harness;
+  electAfter(leaderlessS * 1_000);
+  const timeOf = (agoS: number) => new Date(wallMs - agoS * 1_000).toISOString();
+  const [failed] = report(downtimeOf(100_000, 10_000, fields), wallMs);
+  expect(failed!.ObservedAt).toBe(timeOf(goneS));
+  expect(failed!.Estimate).toEqual(limitsS && { Earliest: timeOf(limitsS[0]), Latest: timeOf(limitsS[1]) });
+  expect(harness.fsm.state.catalog.check('web', 'serfHealth')!.lastChange).toBe(timeOf(10));
+});
+
 test('a node that left and joined again without a leader loses its checks and gets them back', () => {
   harness.journal('web', [put(1, checkOf('http'))]);
   const events = report(downtimeOf(60_000, 20_000, { state: 'left', reason: 'host_rebooted' }));

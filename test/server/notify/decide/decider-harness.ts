@@ -78,6 +78,7 @@ export class CoreHarness {
   /** With title and text. */
   render(queued: QueuedNotification): Notification {
     return notificationOf(queued, notifyConfigOf(this.#settings), {
+      estimates: this.fsm.fsm.state,
       logId: 'log-1234',
       linkKey: 'key',
       catalog: this.fsm.fsm.state.catalog,

@@ -35,6 +35,7 @@ function alertToJson(alert: ShownAlert) {
     Status: alert.status,
     Output: alert.output,
     Since: isoTime(alert.sinceWallMs),
+    ...(alert.isSinceEstimated && { SinceEstimated: true }),
     Resolved: isoTime(alert.resolvedWallMs),
     Labels: alert.labels,
     Offset: alert.offset,

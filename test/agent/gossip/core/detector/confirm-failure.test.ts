@@ -35,6 +35,14 @@ test('a killed process is declared failed about a second after its first probe',
   expect(evidence).toMatchObject({ Reason: 'refused', Gossip: { LastProbe: { Tcp: 'refused' } } });
 });
 
+test('a closed port is the reason for a failure that no other member can confirm', () => {
+  const sim = cluster(2);
+  const victim = sim.nodes[1]!;
+  victim.kill();
+  sim.runFor(40_000);
+  expect(evidenceFor(sim, victim.name)[0]).toMatchObject({ Reason: 'refused' });
+});
+
 test('a restart within a second does not fail the node', () => {
   const sim = cluster(8);
   for (const [index, victim] of [...sim.nodes.slice(1), ...sim.nodes.slice(1)].entries()) {

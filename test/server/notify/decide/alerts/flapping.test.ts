@@ -215,3 +215,31 @@ test.each([
   run.disk(status, 400);
   expect(kinds(run)).toBe(kind);
 });
+
+test.each([
+  ['passes', 'passing', ['web has failed']],
+  ['fails', 'critical', [critical, 'web has failed']],
+] as const)(
+  'a flapping check that %s when its host dies no longer flaps in the list',
+  (_, status, titles) => {
+    const run = flap(new Scenario(), 3);
+    run.disk(status, 5);
+    expect(list(run)).toEqual([flapping]);
+    run.fleet.fail('web');
+    expect(list(run)).toEqual(titles);
+  },
+);
+
+test('the list says that a flapping host is down while it is', () => {
+  const run = new Scenario();
+  for (let n = 0; n < 3; n++) {
+    run.fleet.fail('web');
+    run.seconds(40);
+    run.fleet.start('web');
+    run.seconds(90);
+  }
+  expect(list(run)).toEqual(['web is flapping']);
+  run.fleet.fail('web');
+  run.seconds(10);
+  expect(list(run)).toEqual(['web has failed (flapping)']);
+});

@@ -1,0 +1,12 @@
+/**
+ * From level 9 on, the absence of a host says whether its start is an estimate, and the check `serfHealth` has
+ * the time at which the change was observed. Before, that check had the time at which the change was logged.
+ */
+
+import { dateAbsence, observedTime } from '../fsm/catalog/nodes.ts';
+import { keptEstimate } from '../fsm/estimates.ts';
+import { type StepPart, was } from './step.ts';
+
+export const times: StepPart = {
+  formerRules: [was(keptEstimate, () => undefined), was(observedTime, () => ''), was(dateAbsence, () => {})],
+};
