@@ -28,17 +28,23 @@ export function nodeFactsOf(
   return {
     ...(isRemoved ? { isNodeRemoved: true } : kindFactsOf(catalog, subject)),
     ...(nodeTitle && { nodeTitle }),
-    ...instanceFactsOf(catalog, subject.node, subject.service, subject.serviceName),
+    ...instanceFactsOf(catalog, subject),
   };
 }
 
-/** Names the instance unless it is the only one on its host. Of a removed one, that is no longer known. */
-function instanceFactsOf(catalog: Catalog, node: string, id = '', serviceName = ''): NodeFacts {
+/**
+ * Names the instance if its host has others, and in the message about its removal, when these may be gone too. A
+ * problem that outlives its instance, as in a crash loop with new ids, keeps the name of the service.
+ */
+function instanceFactsOf(
+  catalog: Catalog,
+  { node, service: id = '', serviceName = '', status }: Parameters<typeof nodeFactsOf>[1],
+): NodeFacts {
   if (serviceName === '' || id === '' || id === serviceName) return {};
-  const isOnly =
-    catalog.service(node, id) !== undefined &&
-    !catalog.servicesOf(node).some((other) => other.name === serviceName && other.id !== id);
-  return isOnly ? {} : { instance: instanceName(serviceName, id) };
+  const isOneOfSeveral = () =>
+    catalog.servicesOf(node).some((other) => other.name === serviceName && other.id !== id);
+  const isNamed = catalog.service(node, id) === undefined ? status === '' : isOneOfSeveral();
+  return isNamed ? { instance: instanceName(serviceName, id) } : {};
 }
 
 /**
