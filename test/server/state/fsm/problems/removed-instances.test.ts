@@ -146,7 +146,7 @@ test('a receiver that is told of the removal of the check is told that the servi
   run.seconds(60);
   expect(run.titles()).toEqual([
     'ops alive (shop) on web is down',
-    'ops alive (shop) on web was removed after 2 min',
+    'ops alive (shop/a) on web was removed after 2 min',
     'ops shop is down',
   ]);
   run.instance('b', 'passing');
