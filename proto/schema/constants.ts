@@ -97,8 +97,8 @@ export const eventCauses = [
   'security',
   'raft',
   /**
-   * The change happened while there was no leader. Agents detected it by gossip and reported it later.
-   * `ObservedAt` is the time when it happened.
+   * The change happened while there was no leader. Agents detected it by gossip and reported it later. Also
+   * for the problem of a service whose instances were reported late. `ObservedAt` is the time when it happened.
    */
   'late',
   /** The event follows from what has happened to the node or service to which its subject belongs. */

@@ -21,14 +21,17 @@ export function byObservation(a: Times, b: Times): number {
   return Date.parse(observedAt(a)) - Date.parse(observedAt(b)) || a.Offset - b.Offset;
 }
 
-/** Returns by how many milliseconds the event was logged late, or 0. The events of a problem wait on purpose. */
+/**
+ * Returns by how many milliseconds the event was logged late, or 0. The events of a problem wait on purpose, so
+ * they are late only if their cause says so.
+ */
 export function lateMs({
   Kind,
   Cause,
   ObservedAt,
   Time,
 }: Pick<HealthEvent, 'Kind' | 'Cause' | 'ObservedAt' | 'Time'>): number {
-  if (ObservedAt === '' || isAboutProblem(Kind)) return 0;
+  if (ObservedAt === '' || (isAboutProblem(Kind) && Cause !== 'late')) return 0;
   const ms = Date.parse(Time) - Date.parse(ObservedAt);
   return ms >= lateMsMin || Cause === 'late' ? Math.max(ms, 1_000) : 0;
 }

@@ -3,6 +3,7 @@ import { factsOfUnseenHost } from '../fsm/availability/health.ts';
 import { withAbsence } from '../fsm/availability/record.ts';
 import { withUnrecordedSpan } from '../fsm/availability/time.ts';
 import { changeTimeOf } from '../fsm/catalog/checks.ts';
+import { severityTimeOf } from '../fsm/notify/subscriber-updates.ts';
 import { hostFactsOf } from '../fsm/problems/host-facts.ts';
 import { causeOf } from '../fsm/problems/service-times.ts';
 import { type StepPart, was } from './step.ts';
@@ -17,6 +18,8 @@ export const health: StepPart = {
     ),
     // The problem of a service began and ended when the servers learned of its cause.
     was(causeOf, () => undefined),
+    // A new severity had only the time of its event.
+    was(severityTimeOf, () => ''),
     // An absence of the servers was unknown even for what stayed down. The earlier ones remain so.
     was(withAbsence, (time, sinceRecordedMs) => withUnrecordedSpan(time, sinceRecordedMs)),
   ],

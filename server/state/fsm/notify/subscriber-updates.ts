@@ -12,6 +12,7 @@ import type { EventDraft, HealthEvent, ProblemEvidence } from '../../../../proto
 import type { Change } from '../change.ts';
 import { estimateFields, estimateOf } from '../estimates.ts';
 import type { SkippedIndexesState } from '../events/skipped-indexes.ts';
+import { ruleOf } from '../former-rules.ts';
 import { type MemberState, siteOrMetaOf } from '../site-members.ts';
 import { text, texts } from './fields.ts';
 
@@ -74,9 +75,14 @@ export interface SubscriberUpdatesState {
   announced: Map<string, HealthEvent>;
 }
 
+/** What is read here of the problems of whole services. */
+export interface LateProblems {
+  readonly problems: ReadonlyMap<string, ReadonlyMap<string, { id: string; isLate?: boolean | undefined }>>;
+}
+
 /** Writes the events that bring subscribers from what they know to what `update` says. */
 export function applyUpdate(
-  change: Change<SubscriberUpdatesState & SkippedIndexesState & MemberState>,
+  change: Change<SubscriberUpdatesState & SkippedIndexesState & LateProblems & MemberState>,
   update: SubscriberUpdate,
 ): void {
   const { name, subject, To, Output, Suppressed, ObservedAt, Title } = update;
@@ -88,8 +94,12 @@ export function applyUpdate(
   ) => {
     const Kind = `${name.slice(0, name.indexOf(' '))}.${step}` as EventDraft['Kind'];
     const Life = change.catalog.node(Node)?.life ?? 0;
+    // The event of a check shows that its problem was reported late. A service may have no such event.
+    const row = Node === '' ? change.state.problems.get('')?.get(ServiceName) : undefined;
+    const isLate = step !== 'changed' && row?.isLate && name === `problem ${row.id}`;
     change.emit({
       Kind,
+      ...(isLate && { Cause: 'late' }),
       Node,
       Service,
       ServiceName,
@@ -113,7 +123,8 @@ export function applyUpdate(
     const end = endOf(known, update, change.state.lostHistory.offset);
     if (end === null) {
       const emitChange = (From: string, Evidence: ProblemEvidence) => {
-        emit('changed', known, { ...followUp, From, Evidence, ObservedAt: '' });
+        const ObservedAt = From === To ? '' : ruleOf(change.state, severityTimeOf)(change, known, To);
+        emit('changed', known, { ...followUp, From, Evidence, ObservedAt });
         announced.set(name, { ...known, To, Output, Suppressed, Evidence, ...(Title && { Title }) });
       };
       if (To !== known.To || Suppressed !== known.Suppressed) emitChange(known.To, withEarlierState(known));
@@ -144,6 +155,12 @@ export function applyUpdate(
     ...(Site !== '' && { Evidence: { ...subject.Evidence, Site } }),
   });
   announced.set(name, change.events.at(-1)!);
+}
+
+/** Returns when the check of a problem got this severity, or '' if it has another status by now. */
+export function severityTimeOf({ catalog }: Change, { Node, Check }: HealthEvent, severity: string): string {
+  const check = catalog.check(Node, Check);
+  return check?.status === severity ? check.lastChange : '';
 }
 
 /** Returns the evidence with the new entries of `Affects`, or null if there are none. See `event-view.ts`. */

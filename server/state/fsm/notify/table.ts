@@ -31,7 +31,7 @@ import {
   tablesOf,
   withMovedRow,
 } from './rows.ts';
-import { applyUpdate, type SubscriberUpdatesState } from './subscriber-updates.ts';
+import { applyUpdate, type LateProblems, type SubscriberUpdatesState } from './subscriber-updates.ts';
 
 export interface NotifyState extends SubscriberUpdatesState {
   /** Whatever changes these rows without the leader replaces this object, which makes the leader load them again. */
@@ -99,7 +99,7 @@ export function keepsRemovedReceivers(): boolean {
 }
 
 function applyStore(
-  change: Change<NotifyState & SkippedIndexesState & MemberState>,
+  change: Change<NotifyState & SkippedIndexesState & LateProblems & MemberState>,
   { rows, receipts, updates }: NotifyBatch,
 ): ApplyResult {
   const { notify } = change.state;
