@@ -68,12 +68,25 @@ export class NodeTracker {
   }
 
   noteObservation(observation: Observation): void {
+    if (this.#hasWithEvidence(observation)) return;
     this.#observations.delete(observation.observer);
     this.#observations.set(observation.observer, { observation, receivedMs: this.#clock.nowMs() });
     // Answers to a gossip query can name any observer, and must not displace the report of the node itself.
     const oldest = [...this.#observations.keys()].find((observer) => observer !== observation.node);
     if (this.#observations.size > observersMax) this.#observations.delete(oldest!);
     this.#hasNews = true;
+  }
+
+  /**
+   * Whether another member has already reported the same with its probes. Its answer to a gossip query has no
+   * evidence, and must not replace that report, which it does not send again.
+   */
+  #hasWithEvidence({ node, observer, state, incarnation, evidence }: Observation): boolean {
+    const known = this.#observations.get(observer);
+    if (known === undefined || evidence !== null || observer === node) return false;
+    const { observation: earlier, receivedMs } = known;
+    const isSame = earlier.state === state && earlier.incarnation === incarnation;
+    return isSame && earlier.evidence !== null && this.#clock.nowMs() - receivedMs < keptMs;
   }
 
   /** Notes that a verification begins. Returns the function to call with the result of the verification. */
