@@ -11,6 +11,12 @@ function host(name: string, node: Partial<Host['node']> = {}, checkStatus = 'pas
     services: [],
     checks,
     absence: null,
+    facts: {
+      row: undefined,
+      notPassing: new Map(),
+      stop: node.state === 'left' ? { status: 'shutdown', sinceWallMs: 0 } : undefined,
+    },
+    isBehindMaintenance: false,
   };
 }
 
