@@ -202,7 +202,7 @@ test('docs/internals/architecture.md states the subject of each folder in agent/
 
 test('docs/internals/architecture.md lists the reasons to wait in the order of the code', () => {
   const text = readFileSync(join(root, 'docs/internals/architecture.md'), 'utf8');
-  const section = text.split('\n## ').find((each) => each.startsWith('Why a problem is not told yet'))!;
+  const section = text.split('\n## ').find((each) => each.startsWith('Why a notification waits'))!;
   expect(section.match(/(?<=^\| `)\w+/gm)).toEqual(reasons.map(({ name }) => name));
 });
 

@@ -1,6 +1,6 @@
 /**
- * The reasons why a problem is not told yet. The leader, `rollcall notify explain` and the lists of problems
- * all read this list. "Why a problem is not told yet" in docs/internals/architecture.md has the same names
+ * The reasons why a notification has to wait. The leader, `rollcall notify explain` and the lists of problems
+ * all read this list. "Why a notification waits" in docs/internals/architecture.md has the same names
  * and order.
  */
 
