@@ -125,7 +125,7 @@ export const notifyRoutes = {
   },
   'GET /v1/notify/receivers': {
     summary:
-      'Lists the names of the receivers, and says which are told when a target or cron job fails. The token must be that of an editor, or have `operator:read`.',
+      'Lists the names of the receivers, and says which are notified when a target or cron job fails. The token must be that of an editor, or have `operator:read`.',
     access: nodes,
     query: 'receiverChoiceQuery',
     answer: 'receiverChoice',

@@ -160,7 +160,7 @@ export const healthEventFields = {
     type: { mapOf: scopeFields },
     isOptional: true,
     description:
-      'What the filters `site`, `tag` and `label` select the event by, as it was at the time of the event. Every event of a node has it, except `problem.*` and `alert.*`, which have these keys in `Evidence`. Old stored events lack it, and are selected by the current catalog.',
+      'The site, tags and labels at the time of the event, by which the filters `site`, `tag` and `label` select it. Every event of a node has it, except `problem.*` and `alert.*`, which have these keys in `Evidence`. Old stored events lack it, and are selected by the current catalog.',
   },
   ScopeBefore: {
     type: { mapOf: scopeFields },
@@ -232,7 +232,7 @@ export const problemEvidenceFields = {
     type: { listOf: affectedFields },
     isOptional: true,
     description:
-      'Only in an alert: what else it stands for. A filter that selects an entry selects the alert. An entry without names matches every filter.',
+      'Only in an alert: the other nodes, services and checks that this alert also reports, such as those that depend on a failed switch. A filter that selects one of these entries also selects the alert. An entry without names matches every filter.',
   },
   Earlier: {
     type: { listOf: earlierFields },

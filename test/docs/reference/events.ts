@@ -8,9 +8,9 @@ import { keyList, keysOf, type Schema } from './schema-keys.ts';
 
 const kinds: Readonly<Record<EventKind, string>> = {
   'alert.opened':
-    'A critical problem has begun that nothing holds back, or a warning that something is not being monitored. See [Alerts](event-log.md#alerts).',
+    'A critical problem has begun, and no silence, maintenance or failed parent holds it back. A warning that something is not being monitored opens an alert too. See [Alerts](event-log.md#alerts).',
   'alert.changed':
-    'The severity of an alert, or what it stands for, has changed. `Ref` is the offset of its `alert.opened`.',
+    'The severity of an alert has changed, or the list of what it affects (`Evidence.Affects`). `Ref` is the offset of its `alert.opened`.',
   'alert.resolved':
     'An alert has ended. `To` is `passing`, and `Output` says whether the check has recovered, is only a warning now, or was removed. `Ref` is the offset of its `alert.opened`.',
   'problem.opened':
@@ -118,14 +118,14 @@ const causes: Readonly<Record<EventCause, string>> = {
 
 const copySection = [
   '## Keep a copy of the catalog',
-  'A snapshot and the later events give the next snapshot. Read `/v1/events/snapshot`, and follow the events after its `Offset` with the same filter and token:',
+  'Your program can keep its own copy of the nodes, services and checks up to date. Read `/v1/events/snapshot` once, and then follow the events after its `Offset` with the same filter and token:',
   [
     '```sh',
     "curl 'http://127.0.0.1:8500/v1/events/snapshot?label=team=shop'",
     "curl 'http://127.0.0.1:8500/v1/events/stream?label=team=shop&after=1041'",
     '```',
   ].join('\n'),
-  'Each node, service and check has its own events. **Delete it if the event is a removal or has `Unlisted`. Otherwise store it.** Ignore all other kinds. In the snapshot, `Service` is called `ServiceID`, and `Check` is called `CheckID`.',
+  'Each event in the table below is about one node, service or check. **Delete that entry from your copy if the event is a removal or has `Unlisted`. Otherwise store the entry.** Ignore all other kinds of events. In the snapshot, `Service` is called `ServiceID`, and `Check` is called `CheckID`.',
   [
     '| in the snapshot | identified by | stored by | removed by | `To` is |',
     '| --- | --- | --- | --- | --- |',
@@ -136,8 +136,8 @@ const copySection = [
   ].join('\n'),
   list([
     'Events keep these values up to date: the names, the status, and the site, tags and labels in `Scope`. Other values, such as an address or an output, can change without an event.',
-    'A service comes before its checks, and goes after them. A service with a new name, and a check that moves to another service, are removed and added again.',
-    'A result that arrives before the registration of its service, or after its host has left, is a `check.changed` with `Unlisted`. So you may be told to delete what you do not have.',
+    'A service is added before its checks, and removed after them. A service with a new name, and a check that moves to another service, are removed and added again.',
+    'A result that arrives before the registration of its service, or after its host has left, is a `check.changed` with `Unlisted`. So an event can ask you to delete an entry that your copy does not have.',
     'Maintenance stays listed while its host is shut down and expected back.',
     'A snapshot [leaves out the tags of remote hosts](remote-agents.md#tags-and-metadata), although filters and events use them.',
     'A snapshot without a filter also has the check `serfHealth` of each node. Leave it out of your copy: it repeats `State`, and has no events.',
@@ -146,10 +146,10 @@ const copySection = [
   '### Filters of a snapshot',
   'A snapshot lists a node, service or check if the filter matches an event with its names, status and `Scope`. So `label=team=shop` lists only checks, and `service=shop` lists services with their checks, but no nodes.',
   'A subscriber also gets the event after which something no longer matches, marked with `Unlisted`. With `status=critical`, that is the recovery or removal of a critical check.',
-  'Two sorts of filters select occurrences instead of a state. They get only the events that match, and a snapshot refuses them:',
+  'You cannot keep a copy with the two sorts of filters below, because they select single events and not a state. A stream sends only the events that match them, and a request for a snapshot refuses them:',
   list([
     'A filter with only some kinds of a row of the table, such as `kind=check.changed`. Select `check.*` instead.',
-    'An expression that tests a field such as `Output`, `From` or `Cause`. A snapshot takes `Node`, `Service`, `ServiceName`, `Check` and `To`, and `Kind` if all kinds of a row give the same result.',
+    'An expression that tests a field such as `Output`, `From` or `Cause`. For a snapshot, an expression may test `Node`, `Service`, `ServiceName`, `Check` and `To`. It may also test `Kind`, if it treats all kinds in a row of the table alike.',
   ]),
   'All this needs agents of version 2.1, and holds for the events that were written after the upgrade to it was [finalized](../how-to/upgrade.md#finalize).',
 ];

@@ -56,11 +56,11 @@ export function httpApiPage(): string {
   return page(
     'HTTP API',
     `Every agent serves the HTTP API, by default at \`http://127.0.0.1:8500\`. With [access control](access-control.md), send your token in the
-header \`X-Consul-Token\`. [Errors](errors.md) lists the responses to requests that fail. For five minutes, an agent
-answers a repeated change with the same header \`Idempotency-Key\` as before, and does not do it again. [Repeated requests](limits.md#repeated-requests) has the rules and limits.`,
-    `Each agent serves the complete schemas of all requests and responses at \`/v1/openapi.json\`, from which you can generate a client. This page has the outer keys of a
+header \`X-Consul-Token\`. [Errors](errors.md) lists the responses to requests that fail. If you repeat a change within five minutes
+with the same header \`Idempotency-Key\`, the agent sends its first answer again, and does not apply the change twice. [Repeated requests](limits.md#repeated-requests) has the rules and limits.`,
+    `Each agent serves the complete schemas of all requests and responses at \`/v1/openapi.json\`, from which you can generate a client. This page lists only the top-level keys of a
 JSON request, which you can also spell as Consul does, such as \`ServiceID\` for \`service_id\`. It explains a parameter where it first appears.
-With access control, the token must have what follows "Needs", and a response has only the entries for which it has what follows "Filtered by".`,
+With access control, "Needs" names the rights without which a request is refused. "Filtered by" means that the response leaves out the entries for which the token lacks these rights.`,
     `A flag in a query, such as \`hosts\`, is true without a value or with \`true\` or \`1\`, and false with \`false\` or \`0\`. An unclear value such as \`no\` gives status 400.
 So does a number that is not a whole number in decimal digits, and a flag, number or duration that is given twice with different values. \`enable\` always needs a value.
 In the paths that Consul also has, such as \`/v1/kv/\` and \`/v1/agent/\`, Consul's parameters are read as Consul reads them. Most of Consul's flags are true with any value, so \`?recurse=false\` means the same as \`?recurse\`.`,
