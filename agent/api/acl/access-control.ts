@@ -57,18 +57,18 @@ export class AccessControl {
 
   /**
    * Returns the permissions of a token, where '' stands for a request without a token. Rejects with
-   * TOKEN_UNKNOWN, or with the servers' error if they cannot answer and no cached answer may be used.
+   * TOKEN_UNKNOWN, or with the servers' error if they cannot answer and no cached answer may be used. With
+   * `isFresh`, it asks the servers even if it has a recent answer.
    */
-  accessOf(given: string): Promise<Access> | Access {
+  accessOf(given: string, isFresh = false): Promise<Access> | Access {
     const { clock, tokens, isServer } = this.#ports;
     const { agentRecovery } = tokens();
     const secret = this.secretFor(given);
     const key = hashSecret(secret);
     if (agentRecovery !== '' && key === hashSecret(agentRecovery)) return this.#recoveryAccess();
     const known = this.#known.get(key);
-    if (known !== undefined && !isServer && known.endMs > clock.nowMs() && known.expiresMs > clock.nowMs()) {
-      return known.access;
-    }
+    const isRecent = known !== undefined && Math.min(known.endMs, known.expiresMs) > clock.nowMs();
+    if (isRecent && !isServer && !isFresh) return known.access;
     return this.#asked.getOrInsertComputed(key, () =>
       this.#ask(secret, key, known).finally(() => this.#asked.delete(key)),
     );

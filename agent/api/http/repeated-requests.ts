@@ -51,7 +51,10 @@ export class RepeatedRequests {
     const outcome = this.#outcomes.peek(key);
     if (outcome === 'unknown') throw new ExpectedError('OUTCOME_UNKNOWN', unknownText);
     // Equal keys mean the same route, and so the same type of answer.
-    return (outcome ?? this.#running.get(key) ?? this.#start(key, handle)) as Result | Promise<Result>;
+    const first = (outcome ?? this.#running.get(key)) as Result | Promise<Result> | undefined;
+    if (first === undefined) return this.#start(key, handle) as Promise<Result>;
+    // The servers refuse a deleted token at once, but they do not see a repetition. Its answer may have secrets.
+    return request.renewAccess({ isFresh: true }).then(() => first);
   }
 
   #start(key: string, handle: () => Answer | Promise<Answer>): Promise<Answer> {

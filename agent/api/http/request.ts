@@ -59,7 +59,7 @@ export interface RequestParts {
    * Looks up the current rights of the request's token. It is called again after a long wait. By default a
    * request has all rights.
    */
-  readonly findAccess?: () => Promise<Access>;
+  readonly findAccess?: (isFresh: boolean) => Promise<Access>;
   readonly access?: Access;
   readonly token?: string | undefined;
   readonly isReadOnly?: boolean;
@@ -92,7 +92,7 @@ export class ApiRequest extends QueryParameters {
   /** Whether the request came to the read-only port. */
   readonly isReadOnly: boolean;
   readonly #makeSignal: () => AbortSignal;
-  readonly #findAccess: (() => Promise<Access>) | undefined;
+  readonly #findAccess: RequestParts['findAccess'];
   #access: Access;
   #signal: AbortSignal | undefined;
 
@@ -136,10 +136,10 @@ export class ApiRequest extends QueryParameters {
 
   /**
    * Looks up the token's rights again. Call this after a long wait, because the token may have been changed
-   * or deleted.
+   * or deleted. With `isFresh`, a client agent asks the servers, and not its cache.
    */
-  async renewAccess(): Promise<void> {
-    if (this.#findAccess !== undefined) this.#access = await this.#findAccess();
+  async renewAccess({ isFresh = false } = {}): Promise<void> {
+    if (this.#findAccess !== undefined) this.#access = await this.#findAccess(isFresh);
   }
 
   header(name: string): string {

@@ -17,7 +17,7 @@ export async function authenticate(
 ): Promise<ApiRequest> {
   if (acl === null) return new ApiRequest(parts);
   const token = acl.secretFor(secretOf(parts));
-  const findAccess = async () => acl.accessOf(token);
+  const findAccess = async (isFresh = false) => acl.accessOf(token, isFresh);
   return new ApiRequest({ ...parts, token, access: await findAccess(), findAccess });
 }
 

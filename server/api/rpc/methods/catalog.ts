@@ -60,9 +60,14 @@ export const catalogMethods = defineMethods(catalogRpc, {
       const writer: Writer = access.allows('node:write', node)
         ? { kind: 'node', node }
         : { kind: 'token', node, accessorId: access.accessorId };
+      // Two programs may choose the same key, and the write of the second must not be taken for a repetition.
+      const ownKey = idempotencyKey && {
+        ...idempotencyKey,
+        client: access.accessorId || idempotencyKey.client,
+      };
       const { index, offset } = await rateLimits.write(writer, costOf(body, events), () => {
         request.authorize();
-        return proposeUnlessRefused(consensus, command, idempotencyKey, writeBytesMax);
+        return proposeUnlessRefused(consensus, command, ownKey, writeBytesMax);
       });
       return { index, offset };
     },

@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { randomUUID } from 'node:crypto';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { EncodedJson } from '../../../../agent/api/http/json/json-body.ts';
 import { RepeatedRequests } from '../../../../agent/api/http/repeated-requests.ts';
 import { ApiRequest } from '../../../../agent/api/http/request.ts';
@@ -50,6 +51,51 @@ describe('an agent', () => {
     expect(await stored()).toBe('new');
     await agent.request('PUT', '/v1/kv/k', 'other', withKey('1'));
     expect(await stored()).toBe('other');
+  });
+});
+
+describe('with access control', () => {
+  const root = randomUUID();
+  const server = new AgentHarness(afterAll);
+  const client = new AgentHarness(afterAll);
+  const as = (token: string, key = '') => ({ 'x-consul-token': token, ...withKey(key) });
+  const createManager = async () => {
+    const body = { Policies: [{ Name: 'global-management' }] };
+    const answer = await server.request('PUT', '/v1/acl/token', body, as(root));
+    return answer.json<{ AccessorID: string; SecretID: string }>();
+  };
+  const untilAnswered = (agent: AgentHarness) =>
+    vi.waitUntil(async () => (await agent.request('PUT', '/v1/kv/k', 'v', as(root))).status === 200, 60_000);
+  beforeAll(async () => {
+    server.write(`acl: {enabled: true, default_policy: deny, tokens: {initial_management: ${root}}}`);
+    await server.start();
+    await untilAnswered(server);
+    const self = await server.request('GET', '/v1/agent/self', undefined, as(root));
+    client.flags = { node: 'web-2', server: false, bootstrapExpect: undefined };
+    client.write(`retry_join: ["127.0.0.1:${self.json<{ Member: { Port: number } }>().Member.Port}"]
+acl: {enabled: true, default_policy: deny, tokens: {agent: ${root}}}`);
+    await client.start();
+    await untilAnswered(client);
+  }, 60_000);
+
+  test('a client agent repeats no answer for a token that was deleted', async () => {
+    const { AccessorID, SecretID } = await createManager();
+    const send = () => client.request('PUT', '/v1/acl/token', {}, as(SecretID, '1'));
+    const first = await send();
+    expect([first.status, (await send()).text]).toEqual([200, first.text]);
+    await server.request('DELETE', `/v1/acl/token/${AccessorID}`, undefined, as(root));
+    expect(await send()).toMatchObject({ status: 403, text: 'ACL not found' });
+  });
+
+  test('the servers keep the keys of each token apart', async () => {
+    const { SecretID } = await createManager();
+    const register = (agent: AgentHarness, Node: string, token: string) =>
+      agent.request('PUT', '/v1/catalog/register', { Node, Address: '192.0.2.1' }, as(token, '1'));
+    await register(server, 'of-root', root);
+    await register(server, 'of-other', SecretID);
+    await register(client, 'of-repetition', SecretID);
+    const nodes = await server.request('GET', '/v1/catalog/nodes', undefined, as(root));
+    expect(nodes.text.match(/of-\w+/g)).toEqual(['of-other', 'of-root']);
   });
 });
 
