@@ -11,6 +11,7 @@ import { isReviewer } from './editor.ts';
 
 type NamesOfEvent = Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName'> & {
   readonly Kind?: string;
+  readonly Check?: string;
   readonly Evidence?: unknown;
 };
 
@@ -22,6 +23,9 @@ export function canReadEvent(access: Access, event: NamesOfEvent): boolean {
   const { Node, Service, ServiceName } = event;
   if (event.Kind === 'session.ended' && !canReadSessionEnd(access, event)) return false;
   if (access.readsAll) return true;
+  // The text has the author and the reason, so it needs the same right as the list of silences.
+  if (event.Kind === 'silence.changed' && (Service !== '' || event.Check))
+    return access.allows('operator:read');
   if (Node === '' && ServiceName !== '') return access.readsWhole('service', ServiceName);
   if (Node === '') return access.allows('operator:read');
   return access.allows('node:read', Node) && canReadService(access, Service, ServiceName);

@@ -92,6 +92,27 @@ test('an event of a service needs the right to its node and to the name of the s
   expect(canRead('', '')).toBe(false);
 });
 
+test.each([
+  [{ Node: 'n' }, true],
+  [{ Node: 'n', Check: 'disk' }, false],
+  [{ Node: 'n', Service: 'web-1', ServiceName: 'web' }, false],
+  [{ Service: 'web', ServiceName: 'web' }, false],
+  [{}, false],
+])('the silence of %j can be read without operator:read: %s', (subject, expected) => {
+  const canRead = (resource: 'node' | 'operator', name: string) => {
+    const rule: PolicyRule = { resource, name, isPrefix: false, access: 'read' };
+    const access = new Access(new Authorizer([rule, ...services({ web: 'read' })], 'deny'), 'a', '');
+    return canReadEvent(access, {
+      Kind: 'silence.changed',
+      Node: '',
+      Service: '',
+      ServiceName: '',
+      ...subject,
+    });
+  };
+  expect([canRead('node', 'n'), canRead('operator', '')]).toEqual([expected, !expected]);
+});
+
 test('the default policy allow is no check rule, which would override a denied node', () => {
   expect(new Authorizer([], 'allow').allows('check:write', 'disk')).toBe(false);
 });

@@ -7,7 +7,8 @@ type Subject = Partial<Pick<HealthEvent, 'Node' | 'Service' | 'ServiceName' | 'C
 
 /**
  * Returns the one node, service, instance or check that the silence names. The text of the event has all patterns,
- * and the subject decides who may read it. So a silence with any further pattern has no subject.
+ * and a token that may read a node can read the event of that node. So a silence with any further pattern has no
+ * subject.
  */
 export function subjectOfSilence(
   catalog: Catalog,
