@@ -133,7 +133,9 @@ test('a backup or restore that cannot work says why, and changes nothing', async
   expect(await s1.run('silence', 'add', '--node', 'web-1', '--for', '30d', '--reason', 'moving')).toMatch(
     /^0 /,
   );
-  await s1.runInProcess('backup', file);
+  writeFileSync(`${s1.home}/etc/large.bin`, Buffer.alloc(17 * 2 ** 20));
+  expect(await s1.run('backup', file)).toMatch(/^0 /);
+  rmSync(`${s1.home}/etc/large.bin`);
   const whole = readFileSync(file);
   writeFileSync(`${s1.home}/etc/broken.yaml`, 'node_meta: [');
   expect(await s1.run('backup', file)).toMatch(/^1 .*the backup is incomplete.*broken\.yaml/s);

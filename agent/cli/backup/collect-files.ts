@@ -64,9 +64,9 @@ export async function readConfiguration(configDir: string, io: Io): Promise<Serv
 
 export interface CollectedFiles
   extends Pick<Backup, 'files' | 'serviceFiles' | 'subscribers' | 'requirements'> {
-  /** Each file that belongs into the backup but could not be read, with the reason. */
+  /** Each file that belongs into the backup but is unreadable or in the wrong place, with the reason. */
   readonly unread: readonly string[];
-  /** Each file that no backup holds because of its size or its place, with the reason. */
+  /** Each file that no backup holds because of its size, with the reason. */
   readonly beyondLimits: readonly string[];
 }
 
@@ -122,7 +122,7 @@ export async function collectFiles(
     if (isOwn || isInside(path, credentialsFolder) || (packagedPath.test(path) && !isInside(path, configDir)))
       return;
     if (isInside(path, dataDir) && !(isInside(configDir, dataDir) && isInside(path, configDir)))
-      beyondLimits.push(`${path}: it is in the data directory; move it to ${configDir}`);
+      unread.push(`${path}: it is in the data directory; move it to ${configDir}`);
     else await add(path).catch((error: unknown) => unread.push(`${path}: ${messageOf(error)}`));
   };
   for (const path of found) await collect(path);

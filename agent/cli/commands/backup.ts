@@ -139,15 +139,12 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
       `Wrote ${file === '-' ? 'to standard output' : written}: the snapshot (nodes: ${facts.Nodes}, checks: ${facts.Checks}, keys: ${facts.Keys}), ${events.count} events, the CA, the gossip key, and these files:\n\n${Files.map((path) => `  ${path}\n`).join('')}\n${cursorsText(cursors)}`,
     );
   }
-  await io.printError(events.note + (encrypt ? encryptedNote : plainWarning));
+  const limitNotes = beyondLimits.map((text) => `Warning: left out ${text}. Keep a copy of it yourself.\n`);
+  await io.printError([...limitNotes, events.note, encrypt ? encryptedNote : plainWarning].join(''));
+  if (lacks.length === 0) return;
   // Fail, so that a nightly job reports this now, and not the operator who needs the backup.
-  const faults = [...lacks, ...beyondLimits.map((text) => `left out ${text}`)];
-  if (faults.length === 0) return;
-  const outcome =
-    lacks.length === 0
-      ? 'the backup was written, but its configuration is not ready for a restore'
-      : `the backup is incomplete${written === file ? '' : `, so it was written to ${written}, and not to ${file}`}`;
-  throw new Exit(exitFailed, `${outcome}:\n${faults.join('\n')}`);
+  const place = written === file ? '' : `, so it was written to ${written}, and not to ${file}`;
+  throw new Exit(exitFailed, `the backup is incomplete${place}:\n${lacks.join('\n')}`);
 }
 
 /**

@@ -37,3 +37,17 @@ test('a backup takes a file of an applied receiver only if the server allows it 
   expect(process.geteuid!()).toBe(process.getuid!());
   expect(await collectWith([])).toMatchObject({ files: [], requirements: [] });
 });
+
+test('a file that is too large is beyond the limits, but one in the data directory is lacking', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'rollcall-limits-'));
+  onTestFinished(() => rmSync(home, { recursive: true }));
+  const host = { configDir: `${home}/etc`, dataDir: `${home}/data` };
+  for (const folder of Object.values(host)) mkdirSync(folder);
+  writeFileSync(`${host.configDir}/pager`, Buffer.alloc(17 * 2 ** 20));
+  writeFileSync(`${host.dataDir}/url`, 'secret');
+  const configuration = { settings: {}, errors: [], references: [`${host.dataDir}/url`] };
+  expect(await collectFiles(host, configuration, new Terminal())).toMatchObject({
+    beyondLimits: [expect.stringContaining('pager: a backup holds 16 MiB')],
+    unread: [expect.stringContaining('url: it is in the data directory')],
+  });
+});
