@@ -1,6 +1,7 @@
 /** What all forms share. Adding and changing check the same: each field that the form shows. */
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { fitsCharacters } from '../../../proto/text/characters.ts';
 import { ApiError, randomId, userKey } from '../data/api.ts';
 import { userName } from '../data/rights.ts';
 import { type Edits, fieldAt } from '../edit/draft.ts';
@@ -164,6 +165,10 @@ function findMistakes(
       text(label) === ''
         ? at(label, isRequired && (choices ? 'choose from the list' : 'must not be empty'))
         : at(label, mistakeOf?.(text(label))),
+    ),
+    // The attribute `maxlength` would count an emoji twice, and silently cut a text that is pasted.
+    ...fields.flatMap(({ label, lengthMax = Infinity }) =>
+      at(label, !fitsCharacters(text(label), lengthMax) && `must have at most ${lengthMax} characters`),
     ),
     // A person who has typed a name into a search may believe that it is chosen.
     ...[...form.querySelectorAll<HTMLElement>('[data-unchosen]')].flatMap(({ dataset }) =>

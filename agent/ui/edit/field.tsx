@@ -74,20 +74,13 @@ export function FieldInput({ field, text, mistake, lostSecret, onInput }: FieldP
           {field.label}
         </Switch>
       ) : hasLines.current ? (
-        <textarea
-          {...shared}
-          rows={6}
-          maxLength={field.lengthMax}
-          value={text}
-          onInput={(event) => onInput(event.currentTarget.value)}
-        />
+        <textarea {...shared} rows={6} value={text} onInput={(event) => onInput(event.currentTarget.value)} />
       ) : (
         <input
           {...shared}
           {...(field.isPassword && !isHidden && password)}
           value={text}
           required={field.isRequired}
-          maxLength={field.lengthMax}
           placeholder={field.placeholder}
           list={field.suggestions && `${id}-list`}
           autocapitalize="off"

@@ -54,10 +54,11 @@ function limitText(receiver: string): string {
   return `only the reminders and the escalation of the routes that name <b>${escapeHtml(receiver)}</b>. Receivers of other routes are still notified.`;
 }
 
+/** Unlike `maxlength`, `pattern` counts an emoji once, and does not cut a text that is pasted. */
 function form(label: string): string {
   return `<form method="post">
 <label>Your name <input name="by" maxlength="100" required autocomplete="name"></label>
-<label>Comment (optional) <input name="comment" maxlength="${commentLengthMax}" autocomplete="off"></label>
+<label>Comment (optional) <input name="comment" pattern=".{0,${commentLengthMax}}" title="At most ${commentLengthMax} characters" autocomplete="off"></label>
 <button>${label}</button>
 </form>
 <script>${script}</script>`;
