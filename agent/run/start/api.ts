@@ -160,6 +160,13 @@ async function startHttpServers(
       else logger.info(`${how.readOnly ? 'read-only web page' : 'web page'}: ${url}`);
     }
   };
+  if (!config.remote && (ports.statusPage !== -1 || config.statusPage !== null)) {
+    const { keepPageSaved } = await import('../../api/http/ui/status-page.ts');
+    const saving = new AbortController();
+    void keepPageSaved(context, saving.signal);
+    // The stop does not wait for the task, because its request hangs while no server answers.
+    running.onStop(() => saving.abort());
+  }
   const https = { certificates: host.httpsCertificates, verifyIncoming: httpsVerifyIncoming };
   await start('HTTP', 'ports.http', clientHosts, ports.http, {});
   await start('HTTPS', 'ports.https', httpsHosts, ports.https, { https });
@@ -168,12 +175,6 @@ async function startHttpServers(
     readOnly: true,
     statusPage: true,
   });
-  if (ports.statusPage === -1) return;
-  const { keepPageSaved } = await import('../../api/http/ui/status-page.ts');
-  const saving = new AbortController();
-  void keepPageSaved(context, saving.signal);
-  // The stop does not wait for the task, because its request hangs while no server answers.
-  running.onStop(() => saving.abort());
 }
 
 /**

@@ -1,5 +1,7 @@
 /** The planned maintenance that the status page announces. */
 import { isExpected } from '../../../../proto/errors.ts';
+import type { Announcement } from '../../../../proto/schema/rpc/maintenance.ts';
+import type { Notice } from '../../../../proto/schema/status-page.ts';
 import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { joinNames } from '../../../../proto/wording/join-names.ts';
 import { type StatusPageConfig, withAppliedPage } from '../../../config/status-page-config.ts';
@@ -22,26 +24,40 @@ export async function entriesAffectedBy(
 }
 
 /**
- * Returns the running or next time of each announced maintenance, as notices of the page, or undefined if no
- * server has answered. With `withPast`, the last time that has ended within a week is among them.
+ * Returns the running or next time of each announced maintenance, or undefined if no server has answered. With
+ * `withPast`, the last time that has ended within a week is among them.
  */
-export async function announcedNotices(page: StatusPageConfig, { rpc }: HttpContext, withPast: boolean) {
-  const entries = entriesOf(page);
-  const answer = await rpc
-    .call('maintenance.announced', { entries, withPast }, { timeoutMs })
+export function readAnnouncements(page: StatusPageConfig, { rpc }: HttpContext, withPast: boolean) {
+  return rpc
+    .call('maintenance.announced', { entries: entriesOf(page), withPast }, { timeoutMs })
     .catch((error: unknown) => {
       if (!isExpected(error)) throw error;
       // A remote agent may not call this method.
       return error.code === 'PERMISSION_DENIED' ? { announcements: [], unlisted: [] } : undefined;
     });
-  const notices = answer?.announcements.map((each) => ({
-    ID: announcementIdPrefix + each.id,
-    Kind: 'maintenance' as const,
-    Title: `Maintenance of ${joinNames(each.names)}`,
-    Text: each.text,
-    Start: isoTime(each.fromWallMs),
-    End: isoTime(each.untilWallMs),
-    Updated: isoTime(each.updatedWallMs),
-  }));
-  return notices && { notices, unlisted: answer?.unlisted };
+}
+
+/** Leaves out of saved announcements what has ended, and the entries that the page no longer has. */
+export function stillAnnounced(
+  saved: readonly Announcement[],
+  page: StatusPageConfig,
+  nowWallMs: number,
+): Announcement[] {
+  const published = new Set(entriesOf(page).map(({ name }) => name));
+  return saved
+    .map((each) => ({ ...each, names: each.names.filter((name) => published.has(name)) }))
+    .filter(({ names, untilWallMs }) => names.length > 0 && untilWallMs > nowWallMs);
+}
+
+export function noticeOf(announcement: Announcement): Notice {
+  const { id, names, text, fromWallMs, untilWallMs, updatedWallMs } = announcement;
+  return {
+    ID: announcementIdPrefix + id,
+    Kind: 'maintenance',
+    Title: `Maintenance of ${joinNames(names)}`,
+    Text: text,
+    Start: isoTime(fromWallMs),
+    End: isoTime(untilWallMs),
+    Updated: isoTime(updatedWallMs),
+  };
 }

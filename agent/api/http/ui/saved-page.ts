@@ -1,6 +1,7 @@
 /** The copy of the status page that an agent keeps on disk, and shows while no server answers. */
 import { isDeepStrictEqual } from 'node:util';
 import type { StoredValue } from '../../../../proto/runtime/host.ts';
+import type { Announcement } from '../../../../proto/schema/rpc/maintenance.ts';
 import type { Notice } from '../../../../proto/schema/status-page.ts';
 
 /** What the servers say about the applied page and the posted notices. */
@@ -22,7 +23,7 @@ export interface SavedPage {
   readonly served?: ServedPage;
   /** The title of each published node, so that the page shows no internal name in its place. */
   readonly titles?: Partial<Record<PageOrigin, Array<readonly [node: string, title: string]>>>;
-  readonly announcements?: Partial<Record<PageOrigin, readonly Notice[]>>;
+  readonly announcements?: Partial<Record<PageOrigin, readonly Announcement[]>>;
 }
 
 /** Replaces a part of the copy. It writes only after a change, because each visit of the page leads here. */

@@ -27,8 +27,13 @@ import type { ApiRequest } from '../request.ts';
 import { type ApiResponse, json, stream } from '../response.ts';
 import { page, rootRoutes } from '../root.ts';
 import { defineRoutes, type RouteContext, type Routes } from '../route.ts';
-import { announcedNotices } from './announcements.ts';
-import { AppliedPageReader, type AppliedSource, nothingApplied } from './applied-page-reader.ts';
+import { noticeOf, readAnnouncements, stillAnnounced } from './announcements.ts';
+import {
+  AppliedPageReader,
+  type AppliedSource,
+  expectServers,
+  nothingApplied,
+} from './applied-page-reader.ts';
 import { feedEntries, type SavedFeeds } from './feed-entries.ts';
 import { NoticeList } from './notice-list.ts';
 import { type PageOrigin, savePage } from './saved-page.ts';
@@ -36,6 +41,8 @@ import { type PageOrigin, savePage } from './saved-page.ts';
 const daysShown = 90;
 const timeoutMs = 3_000;
 const saveIntervalMs = 10_000;
+/** Each title needs a request of its own. */
+const titlesIntervalMs = 60_000;
 
 const forAnyone = { access: 'anyone', anyHost: true } as const;
 
@@ -95,11 +102,29 @@ export function statusListenerRoutes(): Routes {
 }
 
 /** Keeps the saved copy current without visitors, because they often come only when something is down. */
-export function keepPageSaved(context: HttpContext, signal: AbortSignal): Promise<void> {
-  return every({ clock: context.clock, signal, intervalMs: saveIntervalMs }, async () => {
+export async function keepPageSaved(context: HttpContext, signal: AbortSignal): Promise<void> {
+  const { clock, config } = context;
+  expectServers(context, signal);
+  let titlesDueMs = clock.nowMs();
+  await every({ clock, signal, intervalMs: saveIntervalMs, firstMs: 0 }, async () => {
     const applied = await sharedBy(context).reader.read(context);
-    await readNotices(configOf(context, applied), context, applied);
+    if (applied.isStale) return;
+    const hasOwnPage = applied.source !== '' && config().statusPage !== null;
+    const pages = hasOwnPage ? [applied, withoutBlock(applied)] : [applied];
+    if (clock.nowMs() >= titlesDueMs) {
+      for (const page of pages) await saveTitles(context, page);
+      titlesDueMs = clock.nowMs() + titlesIntervalMs;
+    }
+    for (const page of pages) await readNotices(configOf(context, page), context, page);
   }).catch((error: unknown) => context.onBug(error, '/status'));
+}
+
+async function saveTitles(context: HttpContext, applied: AppliedSource): Promise<void> {
+  const { groups, timezone } = configOf(context, applied);
+  const entries = groups.flatMap(({ services }) => services).filter(({ showsTitle }) => showsTitle);
+  const [calendar, nowWallMs] = [new Calendar(timezone), context.clock.wallMs()];
+  const today = daysSince(calendar, calendar.dayStart(nowWallMs, 0), nowWallMs);
+  await readAll(entries, today, context, originOf(applied));
 }
 
 /** What the visitors of one listener share, so that more visitors do not add load. */
@@ -119,8 +144,10 @@ function sharedBy(context: HttpContext): Shared {
 /** On other ports, the page in the agent's files gets the posted notices, but not the applied block. */
 async function onlyNotices(context: RouteContext): Promise<AppliedSource> {
   requirePage(context, nothingApplied);
-  return { ...(await sharedBy(context).reader.read(context)), source: '', logo: undefined };
+  return withoutBlock(await sharedBy(context).reader.read(context));
 }
+
+const withoutBlock = (applied: AppliedSource): AppliedSource => ({ ...applied, source: '', logo: undefined });
 
 /**
  * Cache of the page's data. All visitors share one response, so more visitors do not add load on the servers.
@@ -204,16 +231,16 @@ async function readNotices(
   applied: AppliedSource,
   withPast = false,
 ) {
-  const announced = applied.isStale ? undefined : await announcedNotices(config, context, withPast);
+  const announced = applied.isStale ? undefined : await readAnnouncements(config, context, withPast);
   const [origin, nowWallMs] = [originOf(applied), context.clock.wallMs()];
   // The feed has its own copy of what it has announced.
   if (announced && !withPast)
     savePage(context, ({ announcements }) => ({
-      announcements: { ...announcements, [origin]: announced.notices },
+      announcements: { ...announcements, [origin]: announced.announcements },
     }));
   const saved = (!withPast && context.savedPage.read()?.announcements?.[origin]) || [];
-  const planned = announced?.notices ?? saved.filter(({ End }) => Date.parse(End) > nowWallMs);
-  const stored = [...applied.notices, ...planned];
+  const planned = announced?.announcements ?? stillAnnounced(saved, config, nowWallMs);
+  const stored = [...applied.notices, ...planned.map(noticeOf)];
   const notices = sharedBy(context).notices.build(config, stored, applied.isStale, nowWallMs);
   return { notices, isComplete: announced !== undefined, unlisted: announced?.unlisted };
 }
@@ -247,9 +274,10 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
   const nowWallMs = context.clock.wallMs();
   const calendar = new Calendar(config.timezone);
   const days = daysSince(calendar, calendar.dayStart(nowWallMs, 1 - daysShown), nowWallMs);
+  const entries = config.groups.flatMap(({ services }) => services);
   const found = applied.isStale
     ? null
-    : await readAll(config, days, context, originOf(applied)).catch((error: unknown) => {
+    : await readAll(entries, days, context, originOf(applied)).catch((error: unknown) => {
         // Do not publish the error message, which may contain names and addresses of servers.
         if (isExpected(error)) return null;
         throw error;
@@ -289,16 +317,21 @@ async function readPage(context: RouteContext, applied: AppliedSource): Promise<
 const keyOf = ({ kind, subject }: { kind: string; subject: string }) => `${kind} ${subject}`;
 
 /**
- * Reads the uptime data of every service and node on the status page, and saves their titles. Returns null if
+ * Reads the uptime data of these entries of the status page, and saves their titles. Returns null if
  * there is no leader, because the current status is then unknown.
  */
-async function readAll({ groups }: StatusPageConfig, days: Days, context: RouteContext, origin: PageOrigin) {
+async function readAll(
+  entries: StatusPageConfig['groups'][number]['services'],
+  days: Days,
+  context: HttpContext,
+  origin: PageOrigin,
+) {
   const { rpc } = context;
   if ((await rpc.call('status', {}, { timeoutMs })).leaderName === '') return null;
   const found = new Map<string, Availability>();
   const titles: Array<readonly [node: string, title: string]> = [];
   // Read one entry at a time, so that the server can do other work in between.
-  for (const entry of groups.flatMap(({ services }) => services)) {
+  for (const entry of entries) {
     const { kind, subject, name, showsTitle } = entry;
     const { title, ...availability } = await readAvailability(rpc, kind, subject, days);
     found.set(keyOf(entry), availability);

@@ -42,4 +42,7 @@ test('without a leader or a title, the status page still shows the last title an
   call.mockRejectedValue(new ExpectedError('NO_LEADER'));
   config.statusPage = { ...statusPage };
   expect(await read()).toMatchObject({ Stale: true, Groups, Incidents: [{ ID: 'maintenance-ahead' }] });
+  // Planned work must not name an entry that was taken off the page since.
+  config.statusPage = { ...statusPage, groups: [] };
+  expect(await read()).toMatchObject({ Stale: true, Incidents: [] });
 });
