@@ -53,7 +53,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'maintenance.planned':
     'A person has changed [planned maintenance](../how-to/silence-notifications.md#plan-maintenance). In `Evidence`, `Action` is `added`, `cancelled`, `ended`, or `skipped` if one occurrence was ended early. `By` is the author, `AccessorID` identifies the ACL token, and `ID` the silence. `Start` is set if a start was chosen. `Node` is empty for a pattern.',
   'silence.changed':
-    'A person has changed a [silence](notifications.md#silences-and-maintenance). `Evidence` is as in `maintenance.planned`, with the `Action` `added`, `changed` or `removed`. If the silence names exactly one node, service, instance or check, the event has its `Node`, `Service` and `Check`.',
+    'A person has changed a [silence](notifications.md#silences-and-maintenance). `Evidence` is as in `maintenance.planned`, with the `Action` `added`, `changed` or `removed`. If the silence names exactly one node, service, instance or check, the event has its `Node`, `Service` and `Check`. The event of a whole node needs `node:read`. Any other needs `operator:read`, or the right to read all nodes and services.',
   'maintenance.started':
     'A node or service is in maintenance. `Check` is empty for planned maintenance of a node, which leaves DNS alone. `Output` is the reason. If a request with an ACL token has started it, `Evidence` has the name of the person in `By`, and the id of the token in `AccessorID`. For a host, its agent reports that token.',
   'maintenance.ended':
