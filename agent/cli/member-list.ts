@@ -151,7 +151,7 @@ export function typeOf(member: ListedMember): string {
 }
 
 /** The headings of the columns that `remoteCells` fills. */
-export const remoteHeader = ['Site', 'Server', 'Heard'];
+export const remoteHeader = ['Site', 'Server', 'Last contact'];
 
 /**
  * Returns the site of a remote host, and which server last heard from it at what time. `timeText` formats

@@ -56,7 +56,7 @@ export function notesOf({ Since, Timezone, RecordedSince, ForgottenUntil, Rows }
   return [
     RecordedSince > Since ? `The record begins at ${timeText(RecordedSince)}.` : '',
     ForgottenUntil &&
-      `Some that were removed until ${timeText(ForgottenUntil)} are missing: there were too many.`,
+      `Some services or nodes that were removed until ${timeText(ForgottenUntil)} are missing, because there were too many to keep.`,
     isEstimated ? 'Figures with ~ are estimated: the status changed too often to keep every change.' : '',
   ].filter((note) => note !== '');
 }

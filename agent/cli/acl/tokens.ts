@@ -38,7 +38,10 @@ export function addTokenCommands(tokens: Command, io: Io): void {
   const withRights = (command: Command) =>
     command
       .option('--description <text>', 'description of the token; for a person, their name')
-      .option('--viewer', 'may look at the web page, lists and metrics, but not at keys, and change nothing')
+      .option(
+        '--viewer',
+        'may read the web page, lists and metrics, but not the key/value store; may change nothing',
+      )
       .option('--reviewer', 'like --viewer, and may also run `apply --dry-run` and `export`, without secrets')
       .option('--on-call', 'like --viewer, and may also acknowledge, silence, and start and end maintenance')
       .option('--editor', 'like --on-call, and may also edit websites, devices and cron jobs')
@@ -46,7 +49,10 @@ export function addTokenCommands(tokens: Command, io: Io): void {
         '--operator',
         'like --editor, and may also change receivers and the status page, run checks, and remove hosts and servers',
       )
-      .option('--subscriber <cursor>', 'may read nodes, services and their events, and move this cursor')
+      .option(
+        '--subscriber <cursor>',
+        'for a program that follows the event log: may read nodes, services and their events, and store its position under this name',
+      )
       .option('--cron-job <name>', 'may report the runs of this cron job; may be repeated', collect)
       .option(
         '--allow <right>',
@@ -54,15 +60,15 @@ export function addTokenCommands(tokens: Command, io: Io): void {
         collect,
       )
       .option('--policy-name <name>', 'policy of the token; may be repeated', collect)
-      .option('--policy-id <id>', 'the same by id; may be repeated', collect)
+      .option('--policy-id <id>', 'id of a policy of the token; may be repeated', collect)
       .option(
         '--service-identity <name>',
-        'all that an instance of this service needs; may be repeated',
+        'the rights that an instance of this service needs; may be repeated',
         collect,
       )
       .option(
         '--node-identity <node:datacenter>',
-        'all that the agent of this node needs; may be repeated',
+        'the rights that the agent of this node needs; may be repeated',
         collect,
       );
   const withId = (command: Command) =>
@@ -86,7 +92,7 @@ export function addTokenCommands(tokens: Command, io: Io): void {
     withId(
       add(
         'update',
-        'Change a token. --viewer, --reviewer, --on-call, --editor, --operator, --subscriber, --cron-job and --allow add rights; other options replace the values of their kind.',
+        'Change a token. --viewer, --reviewer, --on-call, --editor, --operator, --subscriber, --cron-job and --allow add rights. The other options replace what the token has: --policy-name, for example, replaces its policies.',
       ),
     ),
   )

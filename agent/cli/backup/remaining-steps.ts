@@ -96,7 +96,7 @@ export function remainingStepsText(steps: RemainingSteps): string {
       steps.DisabledSubscribers.map(enable),
     ),
     paragraph(
-      'Warning: only an old server may run these checks, so nobody runs them until a host has its name. To move one, write another host in `select.node` of its file (`rollcall export --only-files` prints that), or in "Check from these hosts" on the web page:',
+      'Warning: these checks are assigned only to an old server, so they do not run until a host has the name of that server. To move a check, name another host in `select.node` of its file (`rollcall export --only-files` prints that), or in "Check from these hosts" on the web page:',
       steps.BoundToOldServers,
     ),
     cursorsText(steps.CursorsWithoutSubscriber),

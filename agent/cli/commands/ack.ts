@@ -28,9 +28,12 @@ export function command(io: Io): Command {
     .argument('<problem>', 'SERVICE, NODE, NODE/CHECK, NODE/SERVICE, or the id of a problem')
     .option('--by <name>', byHelp)
     .addOption(
-      new Option('--comment <text>', 'tell your colleagues what you know or do').conflicts('release'),
+      new Option(
+        '--comment <text>',
+        'a comment for your colleagues, such as what you are doing about it',
+      ).conflicts('release'),
     )
-    .option('--release', 'end all its acknowledgements, so that the problem is notified again')
+    .option('--release', 'end all acknowledgements of the problem, so that it is notified again')
     .action((name: string, options: Options) => acknowledge(name, options, io));
 }
 

@@ -16,7 +16,7 @@ export function command(io: Io): Command {
     .argument('[file]', 'file with the secret of the token, a UUID; default: a random one')
     .addHelpText(
       'after',
-      '\nWith a file, the command may be repeated. The servers can also do it: see acl.tokens.initial_management.',
+      '\nIf you give a file, you can safely run the command again.\nTo let the servers create the token by themselves, set acl.tokens.initial_management instead.',
     )
     .action(async (file: string | undefined, options: SharedOptions) => bootstrap(file, options, io));
   addTokenCommands(acl.command('token').description('Manage tokens.'), io);

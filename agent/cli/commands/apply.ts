@@ -35,13 +35,18 @@ export function command(io: Io): Command {
     .option('--dry-run', 'only show the differences and the hosts that they affect')
     .option('--exit-code', 'with --dry-run: exit with 3 if there are differences or warnings')
     .addOption(
-      new Option('--test', 'only run the new and changed checks once on their hosts').conflicts('dryRun'),
+      new Option('--test', 'run the new and changed checks once on their hosts, and store nothing').conflicts(
+        'dryRun',
+      ),
     )
     .option(
       '--prune',
-      'remove what these files do not have, unless the web page owns it; can be undone for seven days',
+      'also remove the stored definitions that are not in these files, except those of the web page; to undo that, apply them again within seven days',
     )
-    .option('--for-page', 'give targets, cron jobs, receivers and the status page to the web page')
+    .option(
+      '--for-page',
+      'let people edit these targets, cron jobs, receivers and the status page on the web page from now on',
+    )
     .option('--by <name>', byHelp)
     .action(async (paths: string[], options: Options) => {
       if (paths.indexOf('-') !== paths.lastIndexOf('-'))

@@ -31,11 +31,14 @@ export function command(io: Io): Command {
   check.addCommand(runCommand(io));
   withFormat(check.command('test'))
     .description('Run the checks of a file on this machine, without an agent.')
-    .argument('<file[#id]>', 'file or directory, of an agent or for apply; with an id, only that check')
+    .argument(
+      '<file[#id]>',
+      'configuration of an agent, or file for `rollcall apply`, or a directory of such files; #ID selects one check',
+    )
     .option('--repeat <n>', 'number of runs of one check, one after the other', repeatCount, 1)
     .addHelpText(
       'after',
-      '\nScripts are executed. With an id, each item that a pattern finds is listed.\nThe exit code is 0 if something ran, and all of that is passing, otherwise 1.\nChecks run as you, without the restrictions of the systemd service.\n`rollcall check run ID` runs it in the agent.',
+      '\nThe checks, including scripts, run as your user, without the restrictions of the systemd service.\nTo run a check inside the agent, use `rollcall check run ID`.\nIf #ID selects a check with a pattern, such as `disk: "*"`, the output lists everything that the pattern finds.\nThe exit code is 0 if at least one check has run, and all that have run are passing. Otherwise it is 1.',
     )
     .action((target: string, options: Options) => test(target, options, io));
   return check;

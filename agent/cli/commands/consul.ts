@@ -20,7 +20,11 @@ export function command(io: Io): Command {
     .action((path, options) => copyConfig(path, options.config, io));
   withClusters(consul.command('copy-acl'))
     .description("Copy Consul's policies, roles and tokens, with their secrets.")
-    .option('--include <id>', 'also copy this token, although it gains rights (repeatable)', collect)
+    .option(
+      '--include <id>',
+      'also copy this token, although it has more rights in rollcall than in Consul (repeatable)',
+      collect,
+    )
     .action(async (options) => copyAcl(await connect(options, io), options.include ?? [], io));
   withClusters(consul.command('copy-keys'))
     .description("Copy Consul's keys with a prefix, except locked ones.")

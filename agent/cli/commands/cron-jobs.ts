@@ -16,7 +16,7 @@ export function command(io: Io): Command {
     .addCommand(runCommand(io))
     .addHelpText(
       'after',
-      '\nThe path of a URL works at every agent. Only a token with operator:write, or the one that created the job, sees it.',
+      '\nA job reports its runs to a secret URL. Every agent accepts the path of that URL.\nTo see the URL, you need a token with operator:write, or the token that created the job.',
     )
     .action((name: string | undefined, options: SharedOptions & WatchOptions) =>
       watch(options, io, (screen) =>

@@ -71,12 +71,12 @@ export function command(io: Io): Command {
     .option('--token-file <file>', 'file with the join token (default: ROLLCALL_JOIN_TOKEN_FILE)')
     .option(
       '--proxy <url>',
-      'HTTP proxy of a remote agent, which is saved; `none` removes it (default: HTTPS_PROXY)',
+      'HTTP proxy through which a remote agent connects; the setting is saved, and `none` removes it (default: HTTPS_PROXY)',
     )
     .option('--wait <time>', 'how long to try again while no server answers (default: 10s)', durationMs)
     .addHelpText(
       'after',
-      '\nIt can be repeated, also after an interruption, and then uses no further place of the token.\nOn an enrolled host, --meta and --allow need no token, and keep the values of earlier runs.',
+      '\nYou can run this command again, for example after an interruption. That does not count as another use of the token.\nOn a host that is already enrolled, --meta and --allow work without a token. They add to what earlier runs have set.',
     )
     .action(async (given: string | undefined, options: Options) => {
       const {

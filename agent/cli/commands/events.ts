@@ -73,41 +73,52 @@ type Shown = HealthEvent | GapRecord | PositionRecord | LocalRecord;
 
 const lastDefault = 20;
 
+const help = `
+An alert is a failure that needs a person now. To follow the beginning and the end of each alert:
+  rollcall events --follow --kind 'alert.*'
+The kinds 'problem.*' also report warnings, silenced problems and whole services.
+Without --kind, --status, --filter, --exec or --open, the text output leaves out 'alert.*' and 'problem.*', because they repeat other events.
+
+The command of --exec gets the variables ROLLCALL_KIND, ROLLCALL_OFFSET and ROLLCALL_LOG (the id for --log).
+If the command fails, it runs again after 1s, 2s, … up to 1m, as often as --exec-attempts allows.
+Until then, later events wait, and the cursor does not move.
+
+With --format json, each record is one line.`;
+
 export function command(io: Io): Command {
   return withConnection(withFormat(new Command(), 'markdown'))
     .argument('[name]', 'only events of this node, service, check or NODE/CHECK')
     .option('-f, --follow', 'print new events until stopped')
     .addOption(
-      new Option('--local', 'events seen by gossip; works without servers, may be incomplete').conflicts([
-        'after',
-        'site',
-        'tag',
-        'label',
-        'cursor',
-        'since',
-        'until',
-      ]),
+      new Option(
+        '--local',
+        'show the events that this agent has received by gossip; works without servers, but may miss events',
+      ).conflicts(['after', 'site', 'tag', 'label', 'cursor', 'since', 'until']),
     )
     .addOption(
       new Option(
         '--cursor <name>',
-        'with --follow: resume from this cursor, which moves when --exec has succeeded; not into a pipe',
+        'with --follow: let the servers store your position under this name, and resume from it; the output must not be a pipe',
       ).conflicts(['after', 'last', 'since']),
     )
     .option(
       '--warn-after <time>',
-      'with --cursor: the servers warn when an event has waited this long, or never (a new cursor has 5m)',
+      'with --cursor: the servers send a warning if an event stays unhandled this long; `never` turns that off (default for a new cursor: 5m)',
     )
     .addOption(
       new Option(
         '--open',
-        "begin with the open problems, once for each cursor; implied by --follow --kind 'alert.*'",
+        "first print the problems that are open now; with --cursor, only if the cursor is new; implied by --follow --kind 'alert.*'",
       ).conflicts(['after', 'last', 'local', 'since', 'until']),
     )
-    .option('--after <offset>', 'events after this offset; 0: from the oldest', wholeNumber)
+    .option(
+      '--after <offset>',
+      'only events after this offset (the number of an event); 0 starts at the oldest',
+      wholeNumber,
+    )
     .option(
       '--log <id>',
-      'with --after: the event log of that offset; a new log is read from its start, after a gap',
+      'with --after: id of the event log that the offset is from; if the cluster has a new log, report a gap and read that log from its start',
     )
     .option(
       '--since <time>',
@@ -115,7 +126,9 @@ export function command(io: Io): Command {
       pointInTime,
     )
     .addOption(
-      new Option('--until <time>', 'end, in the same form').argParser(pointInTime).conflicts('follow'),
+      new Option('--until <time>', 'end of the period, in the same forms as --since')
+        .argParser(pointInTime)
+        .conflicts('follow'),
     )
     .addOption(
       new Option(
@@ -153,10 +166,7 @@ export function command(io: Io): Command {
       'with --exec: skip an event after this number of failed runs; 0: retry forever (default: 0 with --follow, else 1)',
       wholeNumber,
     )
-    .addHelpText(
-      'after',
-      "\nTo hear once of every alert and once of its end: rollcall events --follow --kind 'alert.*'\n'problem.*' also has warnings, silenced problems and whole services.\nThese events repeat others, so the text output has them only with --kind, --status, --filter or --exec.\nThe command of --exec gets ROLLCALL_KIND, ROLLCALL_OFFSET and ROLLCALL_LOG (the id for --log).\nA failed command is retried after 1 s, 2 s, … up to 1 m; later events wait.\nWith --format json each record is one line.",
-    )
+    .addHelpText('after', help)
     .action((name: string | undefined, options: Options) =>
       showEvents(name, options, io).catch((error: unknown) => explainRefusal(error, options, io)),
     );

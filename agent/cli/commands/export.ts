@@ -19,7 +19,7 @@ const editableKinds = ['targets', 'cron_jobs', 'receivers'] as const;
 
 export function command(io: Io): Command {
   return withConnection(new Command())
-    .option('--only-files', 'leave out what belongs to the web page')
+    .option('--only-files', 'leave out the definitions that are edited on the web page')
     .option('--with-secrets', 'print the secrets of checks instead of (hidden), for another cluster')
     .action(async (options: Options) => {
       const api = apiOf(options, io);
@@ -64,7 +64,7 @@ export function command(io: Io): Command {
       const omitted = [
         isPartial &&
           'fleet_checks, notify and status_page, which this token may not read (a token from --reviewer may)',
-        Configured && !Applied && 'the notify that the servers have in their own files',
+        Configured && !Applied && 'the block `notify` that the servers have in their own files',
         Settings?.Saved && 'the address and time zone for messages that the web page has set',
         options.onlyFiles && taken.length > 0 && `what belongs to the web page: ${joinNames(taken)}`,
       ];
@@ -76,7 +76,7 @@ export function command(io: Io): Command {
         );
       if (definitionKinds.some((kind) => JSON.stringify(definitions[kind] ?? []).includes('(hidden)')))
         await io.printError(
-          'note: (hidden) stands for what may be a secret, and keeps the stored value in this cluster. For another cluster, export with --with-secrets.\n',
+          'note: (hidden) stands for a value that may be a secret. If you apply the output to this cluster, the stored value is kept. For another cluster, export with --with-secrets.\n',
         );
     });
 }

@@ -30,7 +30,7 @@ export function command(io: Io): Command {
     .option('--prune', 'remove the member from the member list')
     .option(
       '--revoke',
-      'remove an enrolled host even if it is alive, with its certificate, tokens, services, checks and silences; also revokes a name that the servers do not know',
+      'remove an enrolled host even if it is alive: revoke its certificate and tokens, and delete its services, checks and silences; also works for a name that the servers do not know',
     )
     .action(async (node: string, options: Options) => {
       const query = { ...(options.prune && { prune: '' }), ...(options.revoke && { revoke: '' }) };

@@ -56,7 +56,7 @@ export function command(io: Io): Command {
     )
     .addHelpText(
       'after',
-      '\nRun it on one host only. A repetition keeps all keys and prints the commands again.',
+      '\nRun this command on one host only. If you run it there again, it keeps all keys, and prints the next steps again.',
     )
     .action(async ({ config: configDir, format, certificateTtl, meta, allow, ...flags }: Options) => {
       const profile = profileOf({ meta, allow });

@@ -52,7 +52,7 @@ export function command(io: Io): Command {
     .addOption(
       new Option(
         '--role <role>',
-        'what its hosts become; a remote agent only dials out, and works behind NAT',
+        'role of the hosts that enroll with the token; a remote agent only connects outward, so it works behind NAT',
       )
         .choices(roles)
         .default('client'),
@@ -63,7 +63,7 @@ export function command(io: Io): Command {
     )
     .option(
       '--node <pattern>',
-      'a name that its hosts may take, or a pattern such as till-*; can be repeated (default: any)',
+      'a node name that a host may take with this token, or a pattern such as till-*; can be repeated (default: any)',
       (pattern, earlier: readonly string[] = []) => [...earlier, pattern],
     )
     .option(
@@ -74,7 +74,7 @@ export function command(io: Io): Command {
     .option('--uses <number>', 'number of hosts that can use it (default: any number)', wholeNumber)
     .option(
       '--service <name>',
-      'a service that its hosts may register, or a pattern such as web-*; can be repeated (default: any, or none for the role remote)',
+      'a service that the enrolled hosts may register, or a pattern such as web-*; can be repeated (default: any, or none for the role remote)',
       collectServices('--service shop --service blog'),
     )
     .option('--description <text>', 'shown in the list')
@@ -84,7 +84,7 @@ export function command(io: Io): Command {
     .action((options: SharedOptions) => list(options, io));
   withAgent(joinToken.command('revoke'))
     .description('Make a token unusable. Without --hosts, the hosts that have enrolled with it stay.')
-    .argument('<id>', 'as in the list, or the token itself')
+    .argument('<id>', 'id from `rollcall join-token list`, or the token itself')
     .option('--hosts', 'also remove all hosts that have enrolled with it, as `force-leave --revoke` does')
     .action((given: string, options: RevokeOptions) => revoke(given, options, io));
   return joinToken;

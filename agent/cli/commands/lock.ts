@@ -36,13 +36,13 @@ const endingSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP',
 const passedSignals: readonly NodeJS.Signals[] = [...endingSignals, 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'];
 
 const help = `
-The command gets ROLLCALL_LOCK_TOKEN, a number that rises with each holder. It
-is stopped when the lock is lost, or was not confirmed for the lock delay minus
-the stop timeout minus 1s (14s with the defaults). The lock is held until the
-processes that the command leaves running have ended too.
+Your command gets ROLLCALL_LOCK_TOKEN, a number that is higher for each new holder of the lock.
+rollcall holds the lock until your command and all its processes have ended.
 
-The exit code is that of the command, ${exitTimeout} after --timeout, or ${exitLost} if the lock
-was lost or not confirmed.`;
+The leader confirms the lock every second. rollcall stops your command if the lock is lost, or if no confirmation arrives in time.
+That time is --lock-delay minus --stop-timeout minus 1s, which is 14s with the defaults.
+
+The exit code is that of your command, ${exitTimeout} after --timeout, or ${exitLost} if the lock was lost or not confirmed.`;
 
 export function command(io: Io): Command {
   const duration = (flags: string, description: string, ms: number) =>
@@ -55,8 +55,16 @@ export function command(io: Io): Command {
       /^0(ms|s)?$/.test(text) ? 0 : durationMs(text),
     )
     .option('--name <name>', 'name of the session (default: "rollcall lock" and the program)')
-    .addOption(duration('--ttl <time>', 'the session ends twice this time after its last renewal', 10_000))
-    .addOption(duration('--lock-delay <time>', 'nobody gets the lock for this time after a failure', 20_000))
+    .addOption(
+      duration(
+        '--ttl <time>',
+        'TTL of the session, which ends if it is not renewed for twice this time',
+        10_000,
+      ),
+    )
+    .addOption(
+      duration('--lock-delay <time>', 'if this holder fails, nobody gets the lock for this time', 20_000),
+    )
     .addOption(duration('--stop-timeout <time>', 'time from SIGTERM to SIGKILL', 5_000))
     .addHelpText('after', help);
   return withConnection(lock).action(async (name: string, argv: string[], options: LockOptions) => {

@@ -28,9 +28,12 @@ interface Options extends SharedOptions, Partial<MaintCommandOptions> {
 }
 
 const help = `
-With a command, maintenance mode ends by itself when the checks have passed for
-a minute afterwards, or at the latest after --for. The exit code is that of the
-command, 1 if the host does not become healthy, or 124 if --wait runs out.
+If you give a command, rollcall starts maintenance mode on this host, and runs the command.
+The maintenance ends when the checks have then passed for a minute, or at the latest after --for.
+The exit code is that of the command, 1 if the host does not become healthy, or 124 if --wait runs out.
+
+With --wait, the hosts that run the same service take turns, so that only one of them is interrupted at a time.
+A host also waits while one of those hosts is down or has a critical check.
 
 Examples:
   rollcall maint --for 30m --wait 2h -- apt-get -y upgrade
@@ -52,10 +55,13 @@ export function command(io: Io): Command {
     )
     .option('--service <id>', 'id or name of a service; without it the whole node')
     .addOption(new Option('--reason <text>', 'reason, shown to other operators').conflicts('disable'))
-    .option('--reboot', 'the command reboots the host, so wait for its new start')
+    .option('--reboot', 'the command reboots the host: stay in maintenance until the host is back')
     .option('--reboot-if <file>', 'like --reboot, if this file exists after the command')
-    .option('--wait <time>', 'first wait this long for a turn among the hosts of each service', durationMs)
-    .option('--one-per <key>', 'also take turns with the hosts that have the same value in node_meta')
+    .option('--wait <time>', 'wait at most this long for the turn of this host (see below)', durationMs)
+    .option(
+      '--one-per <key>',
+      'with --wait: also take turns with the hosts that have the same value for this key of node_meta, such as rack',
+    )
     .addHelpText('after', help)
     .action(async (argv: string[], options: Options, { parent }: Command) => {
       // Otherwise `rollcall maint off` would run a program.

@@ -19,7 +19,7 @@ const laterFailures: Readonly<Record<string, string>> = {
 
 export function testCommand(io: Io): Command {
   return withAgent(new Command('test'))
-    .description('Send a sample to a receiver and show its answer.')
+    .description('Send a sample notification to a receiver, and show its answer.')
     .argument('<receiver>', 'name of the receiver')
     .option(
       '-c, --config <path>',
@@ -34,7 +34,7 @@ export function testCommand(io: Io): Command {
     .option('--resolve', 'also send that the problem is over')
     .addHelpText(
       'after',
-      '\nThe leader sends the sample to an applied receiver. For a receiver in files, this command sends the sample, without an agent and without the restrictions of the systemd service. Environment variables in the configuration are those of this command and, for its files, those of the systemd service. The exit code is 1 if the sample was not accepted.',
+      '\nIf the receiver was stored with `rollcall apply`, the leader sends the sample.\nIf it is in the files of a server, this command sends the sample itself, without the restrictions of the systemd service.\nThose files can refer to environment variables. The command uses its own, and for the files of the systemd service also those of the service.\nThe exit code is 1 if the sample was not accepted.',
     )
     .action((name: string, options: Options) => test(name, options, io));
 }

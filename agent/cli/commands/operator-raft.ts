@@ -27,7 +27,9 @@ export function addRaftCommands(raft: Command, io: Io): void {
       await done(options, io, { Removed: ID }, `Removed ${Node} from the Raft configuration.`);
     });
   withAgent(raft.command('add-voter'))
-    .description('Promote a learner to voter now, not after 10 stable seconds.')
+    .description(
+      'Make a non-voting server a voter now, without waiting until it has been stable for 10 seconds.',
+    )
     .argument('<server>', 'name, id or address of the server')
     .action(async (server: string, options: SharedOptions) => {
       const { ID, Node } = await find(server, options, io);

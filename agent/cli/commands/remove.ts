@@ -29,7 +29,7 @@ export function command(io: Io): Command {
     .option('--by <name>', byHelp)
     .addHelpText(
       'after',
-      '\nThis cannot be undone: a cron job that is applied again gets a new URL. It also erases what `rollcall apply --prune` has removed.\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.\nTo remove a route, delete it from your files and run `rollcall apply --prune`.',
+      '\nThis cannot be undone. For example, a cron job that you apply again gets a new URL.\nAfter `rollcall apply --prune`, the servers keep a removed definition for seven days. Name it here to erase it at once.\nTo remove a host, run `rollcall leave` on it, or `rollcall force-leave` if it is off.\nTo remove a route, delete it from your files and run `rollcall apply --prune`.',
     )
     .action(async (word: keyof typeof kinds, names: string[], options: Options) => {
       const api = apiOf(options, io);

@@ -37,7 +37,7 @@ export function command(io: Io): Command {
     )
     .addHelpText(
       'after',
-      '\nKeeps running, and needs no server. For example:\n  sudo rollcall repair nginx -- systemctl restart nginx',
+      '\n`rollcall repair` keeps running and watches the check. It works without a server. For example:\n  sudo rollcall repair nginx -- systemctl restart nginx',
     )
     .action((check: string, argv: string[], options: RepairOptions) => repair(check, argv, options, io));
 }

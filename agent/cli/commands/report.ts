@@ -24,13 +24,16 @@ interface Options extends AgentOptions {
 
 export function command(io: Io): Command {
   return withConnection(new Command())
-    .argument('[names...]', 'only these services and nodes, with each time that they were down')
+    .argument('[names...]', 'report only these services and nodes, and list each time that they were down')
     .addOption(
       new Option('--month <month>', 'a month such as 2026-11, or last').conflicts(['since', 'until']),
     )
     .option('--since <time>', 'start: a duration such as 30d, a day or a time (default: 30d)')
     .option('--until <time>', 'end, in the same form; a day means its start (default: now)')
-    .option('--timezone <name>', 'of days and months, such as Europe/Berlin (default: that of the cluster)')
+    .option(
+      '--timezone <name>',
+      'time zone in which days and months begin, such as Europe/Berlin (default: that of the cluster)',
+    )
     .addOption(
       new Option('--kind <kind>', 'only one kind; `target` means websites and devices').choices(reportKinds),
     )

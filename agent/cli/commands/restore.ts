@@ -26,7 +26,7 @@ interface Options extends HostOptions, ConfirmOptions {
 }
 
 const help = `
-On a host that belongs to no cluster, it sets up the only server of the cluster in the backup. Use this after the loss of all servers, in
+On a host that belongs to no cluster, this command sets up the only server of the cluster in the backup. Use this after the loss of all servers, in
 place of \`rollcall init\`, and then start the agent. The data directory is by default that of the old server.
 The command asks before it writes outside of --config and --data-dir (or ${defaultDataDir}).
 

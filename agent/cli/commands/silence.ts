@@ -43,7 +43,7 @@ export function command(io: Io): Command {
   const silence = new Command();
   withAgent(silence.command('add'))
     .description(
-      'Silence the notifications of what matches all patterns (* and ? are wildcards). A repeated option adds one silence for each value.',
+      'Stop the notifications about the nodes and checks that match all given patterns (* and ? are wildcards). If you repeat an option, each value gets its own silence.',
     )
     .option('--node <pattern>', 'nodes, and the checks on them; repeatable', collect)
     .option('--site <pattern>', 'sites, with their hosts, targets and cron jobs; repeatable', collect)
@@ -58,7 +58,10 @@ export function command(io: Io): Command {
     .option('--cron <expression>', 'start again at these times, such as "0 3 * * 0"')
     .option('--timezone <name>', 'time zone of --cron, such as Europe/Berlin (default: that of the cluster)')
     .option('--end <time>', 'with --cron: no more silences after this time')
-    .option('--maintenance', 'with --node or --site: the time does not lower the uptime; DNS stays as it is')
+    .option(
+      '--maintenance',
+      'with --node or --site: count the time as maintenance, so that it does not lower the uptime; DNS is not affected',
+    )
     .action((options: AddOptions) => add(options, io));
   withWatch(withAgent(silence.command('list')))
     .description('List silences.')

@@ -33,7 +33,11 @@ export function command(io: Io): Command {
     .requiredOption('--issuer <url>', 'URL of the provider', issuerUrl)
     .requiredOption('--client-id <id>', 'client ID of rollcall at the provider')
     .requiredOption('--client-secret-file <file>', 'file with the client secret')
-    .option('--viewer <rule>', 'who may look: group:NAME or email:ADDRESS; may be repeated', collectRule)
+    .option(
+      '--viewer <rule>',
+      'who may view the web page: group:NAME or email:ADDRESS; may be repeated',
+      collectRule,
+    )
     .option('--on-call <rule>', 'who may also acknowledge and silence; may be repeated', collectRule)
     .option(
       '--editor <rule>',

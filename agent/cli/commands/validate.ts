@@ -108,7 +108,7 @@ async function planFor(given: LoadRequest, files: readonly ConfigFile[], io: Io)
       unit,
       note: isWhole
         ? `Checked as rollcall.service would start, with the user ${unit.user}.`
-        : `${partialNote}: for that, name ${request.paths.join(' ')}.`,
+        : `${partialNote}: to check that, pass ${request.paths.join(' ')}.`,
     };
   }
   if (given.partial) return { request: given, host, note: '' };
@@ -121,7 +121,7 @@ async function planFor(given: LoadRequest, files: readonly ConfigFile[], io: Io)
   return {
     request: asPart,
     host,
-    note: `${partialNote}: for that, name all files, and add --data-dir or --dev.`,
+    note: `${partialNote}: to check that, pass all files, and add --data-dir or --dev.`,
   };
 }
 

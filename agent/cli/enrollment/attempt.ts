@@ -74,7 +74,7 @@ export async function obtainGrant(attempt: Attempt) {
     plan.exists && !files.hasChanged && validity !== null && validity.untilWallMs > Date.now();
   const isEnrolled = answer.outcome === 'refused' && answer.isEnrolled;
   if (isEnrolled && isComplete && !(await files.meta())?.isRefusedCopy) {
-    const note = `The token was not needed, and works for no other host (${reason.replace(/: run .*/, '')}).\n`;
+    const note = `This host did not need the token. No other host can enroll with it (${reason.replace(/: run .*/, '')}).\n`;
     return { outcome: 'notNeeded', note } as const;
   }
   if (!isEnrolled) await files.undo();

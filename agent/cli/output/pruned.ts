@@ -26,7 +26,7 @@ export function prunedLines(changes: readonly Change[], isDryRun: boolean): stri
   const advice = erasable.length > 0 ? ` To erase it for good, run \`${removeCommand(erasable)}\`.` : '';
   if (kept.length > 0)
     lines.push(
-      `What is pruned ${isDryRun ? 'would get' : 'gets'} back its URL, hidden values and silences if you apply it again within ${prunedKeptDays} days.${advice}`,
+      `A pruned definition ${isDryRun ? 'would get' : 'gets'} back its URL, hidden values and silences if you apply it again within ${prunedKeptDays} days.${advice}`,
     );
   return lines;
 }

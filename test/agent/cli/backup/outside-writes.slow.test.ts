@@ -201,9 +201,9 @@ test('the restore lists the checks that only the old server may run, unless the 
     store('fleet_checks', 'port', { ...checks[0], select: { node: original.node } });
   });
   const dryRun = await restore({ snapshot }, '--dry-run', '--node', original.node);
-  expect(dryRun).toMatchObject({ code: 0, out: expect.not.stringContaining('only an old server') });
+  expect(dryRun).toMatchObject({ code: 0, out: expect.not.stringContaining('only to an old server') });
   const { out } = await restore({ snapshot });
-  expect(/only an old server may run these checks.*To move one.*\n\n((?: {2}.*\n)+)/.exec(out)?.[1]).toBe(
-    `  target blog (${original.node})\n  fleet check port (${original.node})\n`,
-  );
+  expect(
+    /these checks are assigned only to an old server.*To move a check.*\n\n((?: {2}.*\n)+)/.exec(out)?.[1],
+  ).toBe(`  target blog (${original.node})\n  fleet check port (${original.node})\n`);
 });

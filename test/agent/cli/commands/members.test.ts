@@ -105,7 +105,7 @@ test('remote hosts are listed with their site and contact, and replace the gossi
     'GET /v1/lists/nodes': { body: { Rows } },
   };
   expect((await ask(routes, ['members'])).out.split('\n')).toEqual([
-    'Node      Address        State   Type    DC   Build           Id  Site    Server    Heard',
+    'Node      Address        State   Type    DC   Build           Id  Site    Server    Last contact',
     'server-1  10.0.0.1:8301  alive   server  dc1  rollcall-0.1.0  a',
     'till-1    -              failed  remote  dc1  rollcall-0.1.0  r   lisbon  -         -',
     'web-2     -              alive   remote  dc1  rollcall-0.1.0  r   -       server-1  2027-01-01T10:00:00.000Z',
