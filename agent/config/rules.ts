@@ -126,7 +126,8 @@ function checkRemotePort(tree: SourceObject, context: RuleContext, problems: Pro
       'needs a cluster that was set up with `rollcall init`, because only certificates and ACLs protect this port';
     problems.error(placeOfValue(tree, path), path, message);
   } else if (valueAt(tree, ['remote', 'advertise_url']) === undefined) {
-    const message = 'is open, but this server tells no remote agent about it: set remote.advertise_url';
+    const message =
+      'is open, but remote agents do not learn the address of this server: set remote.advertise_url';
     problems.warning(placeOfValue(tree, path), path, message);
   }
 }

@@ -57,7 +57,7 @@ export const possibleEvents = eventKinds.flatMap((kind) =>
   }),
 );
 
-const advice = "To hear of every problem and its end, select the kind 'problem.*' without a status";
+const advice = "To receive every problem and its end, select the kind 'problem.*' without a status";
 
 /**
  * Throws BAD_REQUEST, with the values that are possible, if one value of the filter can never match, or if

@@ -95,7 +95,7 @@ export function requireProblemEnds(filter: EventFilter): void {
     const end = kind.replace('opened', 'resolved');
     if (!kinds.includes(end) || !canMatch(expression, { Kind: [end] }))
       refuse(
-        `Invalid kind: with ${kind} but without ${end}, the subscriber would never hear that a problem is over. Select '${kind.replace('opened', '*')}'`,
+        `Invalid kind: with ${kind} but without ${end}, the subscriber would never learn that a problem is over. Select '${kind.replace('opened', '*')}'`,
       );
     if (changing !== undefined)
       refuse(

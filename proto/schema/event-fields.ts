@@ -205,7 +205,7 @@ export type Affected = ObjectOf<typeof affectedFields>;
 
 const earlierFields = {
   To: { type: 'string', description: 'The severity.' },
-  Suppressed: { type: 'string', description: 'The suppression.' },
+  Suppressed: { type: 'string', description: 'Why notifications were suppressed, or empty.' },
 } as const satisfies FieldTable;
 
 export const problemEvidenceFields = {
@@ -237,7 +237,8 @@ export const problemEvidenceFields = {
   Earlier: {
     type: { listOf: earlierFields },
     isOptional: true,
-    description: 'Only after a change: up to eight different states that the problem had before.',
+    description:
+      'Only after the problem has changed: up to eight combinations of `To` and `Suppressed` that it had before. With them, a filter that matched the beginning of the problem also gets its end.',
   },
 } as const satisfies FieldTable;
 /**

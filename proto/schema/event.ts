@@ -93,7 +93,9 @@ export const positionMessage = z.strictObject({
   Takeover: z
     .literal(true)
     .exactOptional()
-    .describe('Only with the parameter `open`: the stream has just got the cursor, or has got it again.'),
+    .describe(
+      'Only with the parameter `open`: this stream has just become the active subscriber of its cursor, for the first time or again.',
+    ),
 });
 export const errorMessage = z.strictObject({
   Error: z

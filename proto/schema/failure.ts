@@ -108,7 +108,7 @@ export const failureEvidence = gossipEvidence.extend({
   Server: z
     .string()
     .optional()
-    .describe("Only for a remote host: the server that heard the agent last, or ''."),
+    .describe("Only for a remote host: the server that had the last contact with the agent, or ''."),
   Site: z.string().optional().describe("Only for a remote host or a site: the name of the site, or ''."),
   ReachedInSite: z
     .number()

@@ -102,10 +102,10 @@ const remoteHost = z.object({
   Version: text.describe("The version of rollcall on the host; '' if that is unknown."),
   Site: text.describe("'' if the host belongs to no site."),
   Server: text.describe(
-    "With `contacts`: the server that has last heard from a host that is alive. Otherwise ''.",
+    "With `contacts`: the server that had the last contact with a host that is alive. Otherwise ''.",
   ),
   LastContact: text.describe(
-    "When a server last heard from the host; '' if that is unknown. For a host that is alive, it needs `contacts`.",
+    "When a server last had contact with the host; '' if that is unknown. For a host that is alive, it needs `contacts`.",
   ),
 });
 export type RemoteHost = Readonly<z.infer<typeof remoteHost>>;

@@ -8,13 +8,15 @@ import { healthEvent, type StreamMessage } from './event.ts';
 export const localEvent = healthEvent.omit({ Offset: true }).extend({
   Time: healthEvent.shape.Time.describe('Time at which the agent received the change, by its own clock.'),
   From: healthEvent.shape.From.describe(
-    "What it was before, as its agent saw it; '' when there was nothing.",
+    "The previous state or status, as the reporting agent saw it; '' if there was none.",
   ),
   Omitted: z
     .number()
     .int()
     .nonnegative()
-    .describe('Changes of checks that its agent left out since the record before, to keep the load bounded.'),
+    .describe(
+      'Number of changes of checks that the reporting agent has left out since its previous record, to limit the load.',
+    ),
 });
 export type LocalEvent = z.infer<typeof localEvent>;
 

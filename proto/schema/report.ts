@@ -15,7 +15,7 @@ export const figures = z.object({
   DownSeconds: seconds,
   MaintenanceSeconds: seconds,
   UnknownSeconds: seconds,
-  Incidents: z.int().describe('Those with down time in the period.'),
+  Incidents: z.int().describe('Number of times that the service or node was down in the period.'),
   MeanRecoverySeconds: seconds
     .nullable()
     .describe('Mean length of the down times that ended with a recovery in the period; null if none did.'),
@@ -23,7 +23,9 @@ export const figures = z.object({
   Ongoing: z.boolean().describe('The service or node was still down at the end of the period.'),
   Estimated: z
     .boolean()
-    .describe('The status changed too often to keep every change, and these figures would need them.'),
+    .describe(
+      'True if these figures are estimates, because the status changed too often to keep every change.',
+    ),
 });
 export type Figures = z.infer<typeof figures>;
 
@@ -42,7 +44,7 @@ const row = z.object({
       z.object({
         Start: time,
         End: z.string().describe("RFC 3339, or '' if it has not ended."),
-        DownSeconds: seconds.describe('Also outside of the period.'),
+        DownSeconds: seconds.describe('The whole down time, including any part outside of the period.'),
         Outcome: z.enum(['recovered', 'removed', 'ongoing']),
       }),
     )
@@ -54,7 +56,9 @@ export const report = z.object({
   Since: time,
   Until: z.string().describe('RFC 3339; not later than now.'),
   Timezone: z.string(),
-  RecordedSince: z.string().describe('RFC 3339. Earlier time is in none of the figures.'),
+  RecordedSince: z
+    .string()
+    .describe('When the record begins, in RFC 3339. The figures include no earlier time.'),
   ForgottenUntil: z
     .string()
     .describe(

@@ -64,7 +64,7 @@ const notice = z
       .enum(noticeKinds)
       .optional()
       .describe(
-        'Only an `incident` makes the headline say so, and `information` leaves the headline alone; default: incident.',
+        'Kind of the notice. Only an `incident` makes the headline of the page report an incident, and `information` does not change the headline; default: incident.',
       ),
     title: name.describe('Heading of the notice.'),
     text: z.string().max(pageSizeMax.noticeLength).optional().describe('Plain text; line breaks are kept.'),

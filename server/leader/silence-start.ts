@@ -23,7 +23,7 @@ export function startToStore(
   if (draft.recurring !== null) return Math.floor(nowWallMs) + secondMs;
   throw new ExpectedError(
     'BAD_REQUEST',
-    'Invalid Start: the time that began then has ended, and a change does not bring it back. To begin again now, leave out Start',
+    'Invalid Start: the period with this start has already ended, and changing it does not start it again. To begin again now, leave out Start',
   );
 }
 

@@ -493,7 +493,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     await see('a failure of the host server-1 reaches nobody');
     await photograph(page, 'receiver-question');
     await press('Save anyway');
-    await see('Off: it is told of no new problem');
+    await see('Off: it is not notified of new problems');
     await open('');
     await see('Nobody is notified if a host fails: server-1');
     await photograph(page, 'hosts-reach-nobody');
@@ -501,16 +501,16 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     const operator = page;
     page = editor;
     await open('/nodes/cron-job');
-    await see('Nobody is told when it fails');
+    await see('Nobody is notified when it fails');
     await press('Edit');
     await field('webhook').check();
     await photograph(page, 'receiver-switches');
     expect(await findBarriers(page, 'dark', 'light')).toEqual([]);
     await press('Save');
-    await see('Told when it fails: webhook');
+    await see('Notified when it fails: webhook');
     await photograph(page, 'who-is-told');
     await open('/nodes/server-1');
-    await see('Told when it fails: only whoever watches its heartbeat');
+    await see('Notified when it fails: only whoever watches its heartbeat');
     await page.goBack();
     await press('Edit');
     await field('webhook').uncheck();
@@ -609,7 +609,7 @@ status_page: {groups: [{name: Web, services: [{node: api, name: Orders}]}]}`,
     page = await logIn('--policy-name=global-management', 'Root');
     const button = (name: string) => page.getByRole('button', { name, exact: true });
     await open('');
-    await see('Nobody is told if the only server dies');
+    await see('Nobody is notified if the only server dies');
     await photograph(page, 'still-to-set-up');
     await button('Dismiss the link').click();
     await press('Add a heartbeat');

@@ -46,7 +46,9 @@ export async function keepInFile(
   let hasWarned = false;
   const warn = (error: unknown) => {
     if (!hasWarned)
-      report(`cannot use the file of open alerts, so a restore may lose their ends: ${reasonOf(error)}`);
+      report(
+        `cannot use the file of open alerts, so after a restore of the servers this subscriber may miss that they have ended: ${reasonOf(error)}`,
+      );
     hasWarned = true;
   };
 

@@ -90,14 +90,14 @@ function addressOf(host: string, port: number): string {
 function onlyPortKeys(type: string, address: string, note: Note, givenPort = 0): Keys {
   // After a `?`, an `@` may be a part of a password in the query, or end a password that contains the `?`.
   if (/\?.*=.*@/.test(address))
-    throw new Unconvertible(`rollcall cannot tell its host from its password. Instead, ${useScript}.`);
+    throw new Unconvertible(`rollcall cannot separate its host from its password. Instead, ${useScript}.`);
   // Remove the login first, because a password may contain characters that end the host of a URL.
   const url = urlOf(
     address.includes('://') ? address.replace(/\/\/[^/]*:.*@/, '//') : `${type}://${address}`,
   );
   const port = givenPort || Number(url.port) || defaultPorts[url.protocol];
   if (!port || !url.hostname)
-    throw new Unconvertible(`rollcall cannot tell its host and port. Instead, ${useScript}.`);
+    throw new Unconvertible(`rollcall cannot find its host and port. Instead, ${useScript}.`);
   const tcp = addressOf(url.hostname, port);
   note(
     `Only the port ${tcp} is checked, so it passes even if every request fails. For a full check, ${useScript}.`,

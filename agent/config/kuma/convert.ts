@@ -117,7 +117,7 @@ function generalNotes(
     rows.some((row) => row.domain_expiry_notification) &&
       'rollcall warns before a certificate expires, but not before a domain does. Turn on the reminders of your registrar.',
     hasReceivers &&
-      `The receivers of a monitor also get its warnings, for example about a certificate. ${defaults.length > 0 ? `Failures of hosts, and of what you add later, go to ${defaults.join(', ')}. "Gets everything" in the form of a receiver changes that` : `Before you apply the file, choose who hears of failed hosts, and of what you add later: ${unroutedAdvice}`}.`,
+      `The receivers of a monitor also get its warnings, for example about a certificate. ${defaults.length > 0 ? `Failures of hosts, and of what you add later, go to ${defaults.join(', ')}. "Gets everything" in the form of a receiver changes that` : `Before you apply the file, choose who is notified of failed hosts, and of what you add later: ${unroutedAdvice}`}.`,
     rows.some((row) => row.description) &&
       'The description of a monitor becomes its notes, which are a part of its messages.',
     !hasReceivers && 'The file has no receiver, so nobody is notified. Add one on the web page.',

@@ -113,7 +113,9 @@ function jsonAssertion(monitor: Monitor, note: Note, kuma: Kuma): Keys {
       'It is down in Kuma, whose query finds no single value, but a list or an object can pass here. Correct the path.',
     );
   if (monitor.retry_only_on_status_code_failure && monitor.maxretries > 0)
-    note('The retries also apply to a wrong value. To be told at once, set failures_before_critical to 1.');
+    note(
+      'The retries also apply to a wrong value. To be notified at once, set failures_before_critical to 1.',
+    );
   if (path === '$') {
     // For this path, Kuma also accepts a body that is not JSON.
     if (operator === '==' || operator === '!=')

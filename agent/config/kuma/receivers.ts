@@ -66,7 +66,7 @@ export function nameReceivers(
   }
   for (const [at, { kind, keys, notes, withGroups }] of monitors.entries()) {
     const ids = told[at]!;
-    if (ids.size === 0) notes.push('As in Kuma, nobody is told when it is down.');
+    if (ids.size === 0) notes.push('As in Kuma, nobody is notified when it is down.');
     else if (withGroups.some(({ resend_interval }) => resend_interval > 0))
       notes.push(
         `"Resend Notification" is left out, so chats and mailboxes are reminded once a day. For more reminders, give the receiver \`repeat: 1h\`, or add a route such as {receiver: NAME, match: {${kind === 'fleet_checks' ? 'check' : 'node'}: ${keys!.id ?? keys!.name}, severity: critical}, repeat: 1h}.`,

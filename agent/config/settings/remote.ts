@@ -50,7 +50,8 @@ export const remoteSettings = {
       }),
       failedAfterMs: value({
         key: 'remote.failed_after',
-        description: 'How long this remote host may be silent before it has failed, from `15s` to `1h`.',
+        description:
+          'How long this remote host may be out of contact before the servers declare it failed, from `15s` to `1h`.',
         schema: duration(remoteFailedAfterMs.min, '15s').refine((given) => {
           const parsed = parseDuration(given);
           return !parsed.ok || parsed.ms <= remoteFailedAfterMs.max;
@@ -61,7 +62,7 @@ export const remoteSettings = {
       sleeps: value({
         key: 'remote.sleeps',
         description:
-          'For laptops: the silence of this remote host counts as a shutdown, and `missing_after` decides when it becomes a problem.',
+          'For laptops: if the servers lose contact with this remote host, they treat that as a shutdown, and not as a failure. `missing_after` decides when it becomes a problem.',
         schema: z.boolean(),
         default: false,
       }),

@@ -131,7 +131,7 @@ export class RetryJoin {
     this.#loggedAloneMs = nowMs;
     this.#wasAlone = true;
     this.#logger.warn(
-      `this agent is alone: it knows no server, so nobody is told about its checks. ${joinCluster}`,
+      `this agent is alone: it knows no server, so nobody is notified when its checks fail. ${joinCluster}`,
     );
   }
 

@@ -169,7 +169,7 @@ export async function examineHeartbeat(
     return [skipped('This server knows no heartbeat, but without a leader it may lack the applied rules.')];
   return [
     warning(
-      'No heartbeat is configured: nobody is told when all servers are down or cannot reach any receiver.',
+      'No heartbeat is configured: nobody is notified when all servers are down or cannot reach any receiver.',
       'Set it under Notifications on the web page, or as notify.heartbeat.url, for example to a check of healthchecks.io.',
     ),
   ];

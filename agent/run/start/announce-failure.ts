@@ -28,7 +28,7 @@ export async function announceFailure(
   gossip
     .setTags({ ...gossip.self().tags, rc_exit: text.slice(0, read) })
     .catch((error: unknown) =>
-      logger.warn(`cannot tell the cluster why this agent is exiting: ${messageOf(error)}`),
+      logger.warn(`cannot report to the cluster why this agent is exiting: ${messageOf(error)}`),
     )
     .finally(() => sent.abort());
   await sleep(host.clock, broadcastMsMax, sent.signal);

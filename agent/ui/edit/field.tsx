@@ -23,7 +23,7 @@ export const asSentence = (mistake: string) =>
 const password: object = { type: 'password', autocomplete: 'new-password' };
 
 const keptSecretHint =
-  '(hidden) stands for a stored secret. It is kept, unless you change where it is sent or, as an editor, what the answer must contain.';
+  '(hidden) stands for a stored secret. Enter the secret again if you change where it is sent. An editor must also enter it again after changing what the answer must contain.';
 
 interface SwitchProps {
   readonly isOn: boolean;

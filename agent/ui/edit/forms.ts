@@ -128,12 +128,12 @@ const interval: Field = {
 };
 
 /** `ReceiverSwitches` shows this field. */
-export const receiversField: Field = { label: 'Who is told', keys: ['receivers'], parse: list };
+export const receiversField: Field = { label: 'Who is notified', keys: ['receivers'], parse: list };
 
 const dependsOnField: Field = {
   label: 'Depends on',
   keys: ['depends_on'],
-  hint: 'While one of these is down or in maintenance, this causes no message of its own. With none, something at the IP address of a host depends on that host.',
+  hint: 'While one of these is down or in maintenance, a failure here is not notified separately. If you choose none, a website or device at the IP address of a host depends on that host.',
   compound: parentNodes,
   offers: ({ Kind, Addresses = [] }) =>
     Kind === 'host' || (Kind === 'target' && !Addresses[0]?.includes('://')),
@@ -180,7 +180,7 @@ const targetFields: readonly Field[] = [
   {
     label: 'Failures in a row before it is down',
     keys: ['checks.0.failures_before_critical'],
-    hint: 'Automatic repeats a failed check after 3 seconds. With a number, the repeats wait for the next check.',
+    hint: 'If this is empty, rollcall repeats a failed check once, after 3 seconds. If you enter a number, it counts failures at the normal interval.',
     placeholder: 'automatic',
     ...timing,
     parse: number,
@@ -189,7 +189,7 @@ const targetFields: readonly Field[] = [
   {
     label: 'Check from these hosts',
     keys: ['from.select.node'],
-    hint: 'If only some hosts can reach it. You can also search for a pattern such as berlin-*. For localhost, rollcall fills in the host that serves this page.',
+    hint: 'Choose hosts if only some can reach it. You can also search for a pattern such as berlin-*. For localhost, rollcall fills in the host that serves this page.',
     ...origin,
     parse: list,
     offers: ({ Kind }) => Kind === 'host',
@@ -335,7 +335,7 @@ const cronJob: Form = {
     {
       label: 'Time zone',
       keys: ['timezone'],
-      hint: 'Of the computer that runs the job, such as UTC or Europe/Berlin.',
+      hint: 'The time zone of the computer that runs the job, such as UTC or Europe/Berlin.',
       // With a wrong default, a job that runs on time would be reported as late.
       isRequired: true,
       ...zoneInput,

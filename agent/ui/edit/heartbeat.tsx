@@ -27,7 +27,7 @@ export function Heartbeat({ status }: { status: NotifyStatus }) {
   const save = async () => {
     if (URL === '' && status.Heartbeat)
       await ask({
-        text: 'Without a heartbeat, nobody is told if all servers die.',
+        text: 'Without a heartbeat, nobody is notified if all servers die.',
         yes: 'Remove the heartbeat',
       });
     await send();
@@ -39,8 +39,8 @@ export function Heartbeat({ status }: { status: NotifyStatus }) {
     <section>
       <h2>Heartbeat</h2>
       <p class="quiet">
-        If all servers die, rollcall cannot tell you. So it requests a URL of an outside service, such as
-        healthchecks.io, by default every minute. That service tells you when the requests stop.
+        If all servers die, rollcall cannot notify you. So it requests a URL of an outside service, such as
+        healthchecks.io, by default every minute. That service notifies you when the requests stop.
       </p>
       {status.HeartbeatError && <p class="banner warn">{status.HeartbeatError}</p>}
       {status.Heartbeat === 'file' ? (

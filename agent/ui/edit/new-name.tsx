@@ -68,7 +68,7 @@ function nameText({ name, former }: Found, wanted: string): string {
   const start = `It gets the name “${name}”`;
   if (former === undefined) return name === wanted ? `${start}.` : `${start}, because “${wanted}” is in use.`;
   return former.name === name
-    ? `${start} of something that was removed. That history goes on, and what depended on it does so again.`
+    ? `${start} of something that was removed, and continues its history. Whatever depended on the removed one will depend on this one.`
     : `${start}, and an empty history. What depended on “${former.name}” does not depend on it.`;
 }
 

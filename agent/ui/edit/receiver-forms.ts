@@ -22,7 +22,7 @@ const name: Field = {
 export const defaultField: Field = {
   label: 'Gets everything',
   keys: ['default'],
-  hint: 'Everything is all hosts and checks, and each website, device and cron job whose form does not turn it off. Choose No for a customer.',
+  hint: 'With Yes, the receiver is notified of all hosts, checks, websites, devices and cron jobs. You can turn it off in the form of a website, device or cron job. Choose No for a customer.',
   choices: { '': 'Choose …', true: 'Yes', false: 'No, only what is chosen for it' },
   isRequired: true,
   parse: (text) => text === 'true',

@@ -30,9 +30,9 @@ export function WhoIsTold({ node }: { node: string }) {
   return (
     <>
       {names ? (
-        <Fact name="Told when it fails">{names}</Fact>
+        <Fact name="Notified when it fails">{names}</Fact>
       ) : (
-        <span class="marked warn">Nobody is told when it fails.</span>
+        <span class="marked warn">Nobody is notified when it fails.</span>
       )}
       {DependsOn.length > 0 && (
         <Fact name="Depends on">
@@ -76,7 +76,7 @@ export function ReceiverSwitches({
           }
         >
           {Name}
-          {Routed && <span class="quiet"> (a route tells it anyway)</span>}
+          {Routed && <span class="quiet"> (a route notifies it anyway)</span>}
         </Switch>
       ))}
       <small class="quiet">

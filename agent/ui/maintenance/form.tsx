@@ -124,7 +124,8 @@ export function MaintenanceForm({ node, plan: opened, startEndless, onDone }: Pr
     await savePlan(subjects, fields, before ?? [], idOf);
     return onDone;
   };
-  const last = plan?.[0].End && ` The last time begins before ${formatDateTime(Date.parse(plan[0].End))}.`;
+  const last =
+    plan?.[0].End && ` The last repetition begins before ${formatDateTime(Date.parse(plan[0].End))}.`;
   const startHint = repeats ? `It repeats on that weekday, at that time.${last || ''}` : '';
   const effectNow = (untilWallMs: number) => {
     const end = `ends on ${formatDateTime(untilWallMs)}`;

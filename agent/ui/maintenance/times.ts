@@ -84,7 +84,7 @@ export function timesOf(texts: TimeTexts, stored: StoredTimes | undefined, nowWa
     return refuse('A later start would end the maintenance that is running. End it first.');
   const weekly = way === 'weekly' && { Cron: weeklyFrom(start), Timezone, End: stored?.End ?? '' };
   if (weekly && Date.parse(weekly.End) <= startWallMs)
-    return refuse('The plan repeats only until an earlier time. Make a new plan instead.');
+    return refuse('The plan stops repeating before this start. Make a new plan instead.');
   const fields = { For, Start: isoTime(startWallMs), ...weekly };
   if (startWallMs > nowWallMs) return { fields };
   const beganWallMs = weekly ? lastWeekly(start, calendar, nowWallMs) : startWallMs;
@@ -92,7 +92,9 @@ export function timesOf(texts: TimeTexts, stored: StoredTimes | undefined, nowWa
   if (untilWallMs <= nowWallMs) return weekly ? { fields } : refuse('This time is over already.');
   const isUsualTime = stored?.Cron === weeklyFrom(start) && zone === stored.Timezone;
   if (isUsualTime && !isRunning && Date.parse(stored.Start) <= nowWallMs)
-    return refuse('That time of the plan has ended, and does not begin again. Plan further work separately.');
+    return refuse(
+      'This repetition of the plan has already ended, and does not begin again. Plan further work separately.',
+    );
   return { fields, untilWallMs };
 }
 

@@ -63,7 +63,7 @@ function NoPage() {
   );
 }
 
-const ending = 'is shown as over, and subscribers are told.';
+const ending = 'is shown as over, also in the feed.';
 const deletion = 'disappears from the status page. Its title stays in the feed for a week.';
 
 function List({ notices }: { notices: readonly ApiCustomerNotice[] }) {
@@ -111,7 +111,8 @@ function List({ notices }: { notices: readonly ApiCustomerNotice[] }) {
       </div>
       {notices.length > 0 && <ol class="problems">{inPageOrder(notices, nowWallMs).map(card)}</ol>}
       <p class="quiet">
-        {notices.length > 0 && 'To tell customers how it ended, press Update, and then “Save and end now”. '}
+        {notices.length > 0 &&
+          'To explain to customers how it ended, press Update, and then “Save and end now”. '}
         Notices from files are not listed here. Announced maintenance is under{' '}
         <a href={href('maintenance')}>Maintenance</a>.
       </p>

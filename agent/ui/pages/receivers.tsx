@@ -122,7 +122,7 @@ function Cards({ receivers, definitions }: CardsProps) {
               </span>
             </div>
             {LastError && <div>{LastError}</div>}
-            <div>{Unrouted ? 'Off: it is told of no new problem' : Gets && `Gets ${Gets}`}</div>
+            <div>{Unrouted ? 'Off: it is not notified of new problems' : Gets && `Gets ${Gets}`}</div>
             {definitions && <Actions name={Name} stored={definitions.find((each) => each.Name === Name)} />}
           </li>
         ),

@@ -167,7 +167,7 @@ const commentField = {
   label: 'Comment',
   input: 'prose',
   lengthMax: commentLengthMax,
-  hint: 'Optional. Colleagues see it, but no customer.',
+  hint: 'Optional. Your colleagues see it, but customers do not.',
 } as const;
 
 type Action = 'ack' | 'release';

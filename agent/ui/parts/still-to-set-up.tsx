@@ -14,7 +14,7 @@ const storageKey = `rollcall-dismissed${root}`;
 const entries = {
   receiver: ['Add a receiver', 'Nobody is notified without one, such as Slack or e-mail.'],
   link: ['Set the link in messages', 'Messages have no link to this page that others can open.'],
-  heartbeat: ['Add a heartbeat', 'Nobody is told if the only server dies.'],
+  heartbeat: ['Add a heartbeat', 'Nobody is notified if the only server dies.'],
 } as const;
 
 export function StillToSetUp({ status: { Configured, Settings, Heartbeat } }: { status: NotifyStatus }) {

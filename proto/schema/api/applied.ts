@@ -9,7 +9,7 @@ export const job = z.object({
   Paused: z.boolean().optional().describe('Set while no run is expected.'),
   Output: text,
   LastRun: text.describe("When a run last reported its end, or ''."),
-  LateAfter: text.describe('The job is critical without a success until then.'),
+  LateAfter: text.describe('The job becomes critical unless it reports a success by this time.'),
   Schedule: text.describe('Such as `every 15 min` or `0 3 * * * (Europe/Berlin)`.'),
   GraceSeconds: z.number(),
   NextRun: text.describe(
@@ -22,7 +22,7 @@ export const job = z.object({
         Time: text.describe('When the run ended, or when the job became late.'),
         Result: z.enum(['succeeded', 'failed', 'late']),
         Seconds: z.number().nullable().describe('Length of the run; null if it reported no start.'),
-        ExitCode: z.number().nullable().describe('Of a failed run that reported one.'),
+        ExitCode: z.number().nullable().describe('The exit code of a failed run, if it reported one.'),
       }),
     )
     .readonly()
@@ -33,9 +33,11 @@ export type ApiCronJob = JsonOf<typeof job>;
 const agent = z.object({
   Node: text,
   Status: text.describe(
-    'As that of a check, `refused` if the agent does not run it, or `failed` or `left` if the agent is gone.',
+    'The status of the check on this agent, `refused` if the agent does not run it, or `failed` or `left` if the agent is gone.',
   ),
-  Output: text.describe('Of its newest failure, or of the run that made it passing.'),
+  Output: text.describe(
+    'The output of the newest failure on this agent, or of the run that made the check passing.',
+  ),
 });
 
 export const target = z.object({
@@ -47,7 +49,7 @@ export const target = z.object({
   Checks: z.array(
     z.object({
       CheckID: text,
-      Status: text.describe('That of the majority. `stale`: unknown, because no agent has a result.'),
+      Status: text.describe('The status that most agents report. `stale` means that no agent has a result.'),
       Agents: z.array(agent),
     }),
   ),

@@ -105,7 +105,7 @@ export const nodeQuery = {
   site: textParameter('site', 'List and count only this site and the nodes that belong to it.'),
   withContacts: flagParameter(
     'contacts',
-    'Ask all servers when they last heard from the remote hosts of this page.',
+    'Ask all servers for their last contact with the remote hosts of this page.',
   ),
 };
 

@@ -4,7 +4,10 @@ import { count, text } from './fields.ts';
 import { flagParameter, type JsonOf, textParameter } from './operation.ts';
 
 export const notifyStatusQuery = {
-  brief: flagParameter('brief', 'Only the state of the deliveries is right. For metrics.'),
+  brief: flagParameter(
+    'brief',
+    'Compute only the state of the deliveries, as the metrics need it. Do not rely on the other fields.',
+  ),
 };
 
 export const notification = z.object({
@@ -35,7 +38,9 @@ const receiver = z.object({
   Unrouted: z
     .boolean()
     .optional()
-    .describe('True if it gets nothing: neither the default routes, nor does a route or definition name it.'),
+    .describe(
+      'True if the receiver gets no problems: it gets none by default, and no route or definition names it.',
+    ),
   Gets: text.optional().describe('Such as `everything` or `3 websites`.'),
 });
 export type ApiReceiver = JsonOf<typeof receiver>;
@@ -70,7 +75,7 @@ export const notifyStatus = z.object({
     })
     .optional()
     .describe('The address and the time zone that messages use.'),
-  Lag: count.describe('Number of events that were not looked at yet.'),
+  Lag: count.describe('Number of events that the leader has not processed for notifications yet.'),
   Receivers: z.array(receiver),
   Recent: z.array(notification),
 });
@@ -83,9 +88,13 @@ export const receiverChoice = z.object({
   Receivers: z.array(
     z.object({
       Name: text,
-      Default: z.boolean().describe('Whether it gets the default routes.'),
-      Told: z.boolean().describe('Whether the default routes tell it of a failure of the node.'),
-      Routed: z.boolean().describe('Whether a written route does, at any hour or as an escalation.'),
+      Default: z.boolean().describe('Whether the receiver gets problems by default.'),
+      Told: z.boolean().describe('Whether the default routes notify the receiver when the node fails.'),
+      Routed: z
+        .boolean()
+        .describe(
+          'Whether one of your own routes notifies it, even if only at certain hours or as an escalation.',
+        ),
     }),
   ),
   DependsOn: z
@@ -121,7 +130,9 @@ export const explanation = z.object({
   Configured: z.boolean(),
   DefaultRoutes: z.boolean().optional().describe('True if no routes are configured.'),
   Suppressed: text.describe("What would hold back a notification now, or ''."),
-  ServiceReceivers: z.array(text).describe('Told if the failure leaves a service with too few instances.'),
+  ServiceReceivers: z
+    .array(text)
+    .describe('The receivers that are notified if the failure leaves a service with too few instances.'),
   StartPeriodMs: count,
   Receivers: z.array(
     z.object({

@@ -8,14 +8,16 @@ export const acknowledgement = z.object({
   Comment: text.exactOptional(),
   Receiver: text
     .exactOptional()
-    .describe('Set if it came through the link of this receiver, and stops only the routes that name it.'),
+    .describe(
+      'Set if the acknowledgement came through the link of this receiver, and therefore stops only the routes that name this receiver.',
+    ),
 });
 
 export const problem = z.object({
   ID: text,
   Kind: z.enum(['check', 'node', 'service', 'server']),
   Severity: z.enum(['warning', 'critical']),
-  Status: text.describe('warning, critical or stale; of a node failed or missing.'),
+  Status: text.describe('`warning`, `critical` or `stale`. For a node, `failed` or `missing`.'),
   Node: text,
   NodeTitle: text.optional().describe('Of a target or cron job that has a title.'),
   ServiceID: text,
@@ -29,15 +31,17 @@ export const problem = z.object({
     .boolean()
     .optional()
     .describe('True if `Since` is an estimate, because nobody saw the host go down.'),
-  CriticalSince: text.optional().describe('Of a critical problem that was a warning before.'),
+  CriticalSince: text.optional().describe('When the problem became critical, if it was a warning before.'),
   HealthySeconds: count.optional().describe('If it has recovered and failed again: the time in between.'),
   Flapping: z
     .boolean()
     .optional()
-    .describe('Such a problem is listed until it is steady, also while it passes.'),
+    .describe(
+      'True if the check keeps failing and recovering. Its problem is listed until it is steady, also while it passes.',
+    ),
   Passing: z.boolean().optional().describe('True while a flapping problem passes.'),
   Title: text.optional().describe('Unless the kind is `server`: what has happened, for people.'),
-  Output: text.describe('Of the last change of status.'),
+  Output: text.describe('The output at the last change of status.'),
   Causes: z
     .array(text)
     .describe(
@@ -46,18 +50,20 @@ export const problem = z.object({
   Paused: z.enum(['', 'deregistered', 'left', 'pending']).describe('Why there is no current result.'),
   Expected: z
     .boolean()
-    .describe('It is not counted: `Opened` is 0, or it or its root is silenced or in maintenance.'),
+    .describe(
+      'True if the problem needs no action now, and is not counted as open. Either `Opened` is 0, or the problem or its root cause is silenced or in maintenance.',
+    ),
   Opened: count.describe(
     'Offset of its `problem.opened` event; 0 in its start period, and in the first 3 s of a failure of a service or its check.',
   ),
   Suppressed: text.describe('As in its newest `problem.*` event.'),
-  Notified: z.array(text).describe('Names of the receivers that were told.'),
+  Notified: z.array(text).describe('Names of the receivers that were notified.'),
   Withheld: z
     .object({ Reason: text, Text: text })
     .nullable()
     .describe('Why a notification is not sent, or not yet.'),
   AcknowledgedBy: text.describe(
-    "One of the `Acknowledgements`; '' if these leave a receiver that is still reminded or escalated to.",
+    "The name from one of the `Acknowledgements`. It is '' if there is none, or if a receiver still gets reminders or an escalation despite them.",
   ),
   Comment: text.exactOptional().describe('The newest comment, which is that of `AcknowledgedBy`.'),
   Acknowledgements: z

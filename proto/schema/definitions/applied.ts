@@ -74,14 +74,18 @@ const selectKey = z
 
 const receiversKey = textOrList
   .optional()
-  .describe('Receivers that are told in addition. `"!NAME"` leaves out a default receiver.');
+  .describe(
+    'Receivers that are notified in addition to the default ones. `"!NAME"` leaves out a default receiver.',
+  );
 
 const nodeKeys = {
   name: z.string().optional().describe('Its node name in the catalog.'),
   title: z
     .string()
     .optional()
-    .describe(`What people read in place of the name: one line of up to ${titleLengthMax} characters.`),
+    .describe(
+      `The text that pages and notifications show in place of the name: one line of up to ${titleLengthMax} characters.`,
+    ),
   meta: nodeMeta.optional().describe('Metadata of that node.'),
   labels: labelsKey,
   depends_on: dependsOnKey,
@@ -96,7 +100,9 @@ export const appliedInputs = {
       replaces_default: z
         .enum(defaultCheckIds)
         .optional()
-        .describe('The default check of the package that stops on the hosts that run this check.'),
+        .describe(
+          'Id of a default check of the package, such as `host-disks`. The hosts that run this fleet check stop running that default check.',
+        ),
     })
     .describe('A check for many hosts. It has affects_discovery: false by default, also with a service.'),
   targets: z
@@ -125,14 +131,16 @@ export const appliedInputs = {
         .string()
         .optional()
         .describe(
-          "Time zone of cron; default: that of the job's host, and until it is known that of the cluster.",
+          'Time zone of `cron`; default: that of the host that runs the job. Until the servers know that zone, they use the zone of the cluster.',
         ),
       every: duration.optional().describe('Instead of cron: the time from one success to the next.'),
       grace: duration.optional().describe('How late the job may report its success; default: 1h.'),
       post_only: z
         .boolean()
         .optional()
-        .describe('Take reports only with POST, so that a link preview is no report; default: false.'),
+        .describe(
+          'Accept reports only with POST, so that a link preview does not count as a run; default: false.',
+        ),
       notes: z.string().optional().describe('Free text, shown with the job, and in the messages about it.'),
     })
     .describe('A job that reports each run to a secret URL.'),

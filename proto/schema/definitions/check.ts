@@ -126,7 +126,7 @@ const commonKeys = {
     .boolean()
     .optional()
     .describe(
-      'With true, a failure removes the service of the check, or else all services of its host, from DNS answers and from the results of `?passing`. With false, it only notifies. Default: true for a check of a service or a target, unless it has a pattern such as `disk: "*"`, or has only reached a threshold of `tls`, `disk`, `memory`, `load` or `snmp`.',
+      'With true, a failure removes the service of the check, or else all services of its host, from DNS answers and from the results of `?passing`. With false, a failure is only notified. Default: true for a check of a service or a target, with two exceptions. A check with a pattern, such as `disk: "*"`, only notifies. So does a check of the type `tls`, `disk`, `memory`, `load` or `snmp` that has only reached its threshold.',
     ),
   once_per_site: z
     .boolean()
@@ -164,7 +164,7 @@ const typeKeys = Object.assign(
 
 /** A definition with snake_case keys, for the JSON Schema. */
 export const checkInput = sparseObject({ ...commonKeys, ...typeKeys, ...ignoredKeys }).describe(
-  'A check: exactly one of the keys that name what to ask.',
+  'A check. It has exactly one key that selects its type, such as `http` or `tcp`.',
 );
 export type CheckInput = z.output<typeof checkInput>;
 

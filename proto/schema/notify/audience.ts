@@ -14,7 +14,7 @@ export function unroutedSeverity(rules: Rules): Severity | undefined {
 }
 
 export function unroutedText(severity: Severity): string {
-  return `nobody would hear of the ${severity === 'critical' ? 'failures' : 'warnings'} that no route takes: ${unroutedAdvice}`;
+  return `nobody would be notified of the ${severity === 'critical' ? 'failures' : 'warnings'} that no route selects: ${unroutedAdvice}`;
 }
 
 export const unroutedAdvice = `give a receiver \`default: true\`, or end the routes with \`{receiver: ${nobody}}\``;

@@ -48,5 +48,5 @@ export function withChoices(config: NotifyConfig, choices: Choices): NotifyConfi
 }
 
 export function openText(name: string): string {
-  return `it is open whether the receiver "${name}" is to get everything: give it \`default: true\` if so, or \`default: false\` if it is to get only what names it`;
+  return `it is unclear which problems the receiver "${name}" should get: give it \`default: true\` for all problems, or \`default: false\` for only those of the routes and definitions that name it`;
 }

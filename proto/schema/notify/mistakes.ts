@@ -85,5 +85,5 @@ function checkRoutes(
 }
 
 function unusedText(name: string): string {
-  return `no route names "${name}", and the routes leave no failure for it. With \`default: true\`, it gets everything`;
+  return `no route names "${name}", and the routes select every failure, so none is left for it. With \`default: true\`, it gets everything`;
 }

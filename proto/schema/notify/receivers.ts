@@ -71,7 +71,7 @@ const common = {
     .boolean('must be true or false')
     .optional()
     .describe(
-      'With `true`, the receiver gets everything. With `false`, it gets only what names it. Without the key, the first receiver gets what no route takes. A further one needs the key, unless a route or a definition in the same change names it, and then gets only what names it. The servers store that choice, and only this key changes it.',
+      'With `true`, the receiver gets every problem. With `false`, it gets only the problems of the routes and definitions that name it. Without this key, your first receiver gets every problem that no route selects. A further receiver needs the key, unless a route or a definition in the same change names it. In that case, it gets only the problems of those that name it. The servers decide this when you add the receiver, and afterwards only this key changes what it gets by default.',
     ),
   repeat: text((value) => {
     const parsed = parseDuration(value);

@@ -48,9 +48,13 @@ export function* findNeverMatching(
     earlier.findIndex((each) => each.receivers.includes(name) && includesAll(each, route)),
   );
   const toNobody = earlier.findIndex((each) => each.receivers.length === 0 && includesAll(each, route));
-  if (toNobody >= 0) yield [[], `routes[${toNobody}] sends all of it to nobody, so put that route later`];
+  if (toNobody >= 0)
+    yield [[], `routes[${toNobody}] already sends all these problems to nobody, so put that route later`];
   else if (first.length > 0 && !first.includes(-1))
-    yield [[], `routes[${first[0]}] sends all of it to ${receivers.join(' and ')}, and the first route wins`];
+    yield [
+      [],
+      `routes[${first[0]}] already sends all these problems to ${receivers.join(' and ')}, and the first route wins`,
+    ];
 }
 
 /**
@@ -65,7 +69,7 @@ export function* findOverriddenByDefault(
   if (route.receivers.length === 0) {
     const first = written.findIndex((each) => includesAll(each, route));
     if (written[first] !== route && first >= 0 && fieldsOf(route.match).length > 0)
-      yield [[], `routes[${first}] sends all of it anyway: put the route to nobody before that one`];
+      yield [[], `routes[${first}] sends all these problems anyway: put the route to nobody before that one`];
   }
   if (route.match.severity?.includes('critical') === false) return;
   // An earlier route for the same problems, such as one with a `delay`, takes the place of the default route.
@@ -74,7 +78,7 @@ export function* findOverriddenByDefault(
     !written.some((each) => each !== route && each.receivers.includes(name) && includesAll(each, route));
   const advice = 'because it has `default: true`: remove that key from the receiver';
   for (const name of route.escalation?.receivers.filter(isToldAnyway) ?? [])
-    yield [['escalate_to'], `"${name}" is told at once, ${advice}`];
+    yield [['escalate_to'], `"${name}" is notified at once, ${advice}`];
   const { delayMs, group, repeatMs, resolved, flapping, escalation } = route;
   const onlySelects = (delayMs ?? group ?? repeatMs ?? escalation) === null && resolved && flapping;
   // Such a route still sends warnings sooner, and its other receivers need it. Its `hours` restrict nothing.

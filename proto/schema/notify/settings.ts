@@ -139,16 +139,16 @@ export const notifySchema = z
     routes: z
       .array(route)
       .describe(
-        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. What no route takes goes by the default routes. These also notify the receivers with `default: true`, and those that a definition names in `receivers`. They send all critical problems, and the warnings of built-in checks that mean incomplete monitoring, such as `_agent_sync`. Other warnings are sent after `warnings_after`.',
+        'The rules that say which receivers are notified of which problems. If several matching routes name the same receiver, the first of them applies. The built-in default routes send the problems that none of your routes selects. They also notify the receivers with `default: true`, and those that a definition names in `receivers`. Within seconds, they send critical problems, and warnings that something is not being monitored, such as `_agent_sync`. They send other warnings after `warnings_after`.',
       ),
     warnings_after: z
       .string(warningsAfterRule)
       .refine((text) => text === 'never' || (parseDuration(text).ok && ms(text) >= 0), warningsAfterRule)
       .describe(
-        'The default routes send a warning that has lasted this long, and repeat it every week. A receiver of the type `pagerduty` gets it only if no other does. `never` turns that off. Default: 15m.',
+        'The default routes send a warning that has lasted this long, and repeat it every week. A receiver of the type `pagerduty` gets such a warning only if no other receiver does. With `never`, these warnings are not sent. Default: 15m.',
       ),
     timezone: timezone.describe(
-      'Time zone of the cluster: of messages and reports, and of every route, silence, status page and applied schedule that names none. Default: that of the first server.',
+      'Time zone of the cluster. Messages and reports use it. So does every route, silence, status page and applied schedule that has no time zone of its own. Default: that of the first server.',
     ),
     templates: z
       .strictObject({
@@ -190,7 +190,7 @@ export const notifySchema = z
         'Regular requests from the leader to an outside service, which alerts you when the requests stop. That is how you learn that rollcall itself has failed.',
       ),
     on_quorum_loss: texts.describe(
-      'Receivers that are notified when the servers have lost their quorum, and of warnings about the servers. Default: all except those that have `default: false` or were added only for a definition or for a route that selects some failures, or all if none is left.',
+      'Receivers that are notified when the servers have lost their quorum, and of warnings about the servers. By default, these are all receivers, with two exceptions: those that have `default: false`, and those that you added only for a definition or for a route that selects some of the failures. If that leaves no receiver, all are notified.',
     ),
   })
   .partial();

@@ -13,7 +13,7 @@ function warn(rows: ReadonlyArray<{ name: string }>, text: string): string[] {
 export function uncomparedWarnings(rows: ReadonlyArray<{ name: string }>): string[] {
   return warn(
     rows,
-    `what may be a secret was not compared, because the result would let a reviewer confirm a guess. Write \${file:PATH} or \${env:NAME} in its place, or (hidden) as \`rollcall export\` does`,
+    `a value that may be a secret was not compared, because a reviewer could use the result to test a guess. Write \${file:PATH} or \${env:NAME} in its place, or (hidden) as \`rollcall export\` does`,
   );
 }
 

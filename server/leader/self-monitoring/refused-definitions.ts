@@ -20,7 +20,7 @@ export function* findDefinitionWarnings(leader: LeaderContext): Work<WarningDraf
   const rows = definitionKinds.flatMap((kind) => [...leader.state().applied[kind].values()]);
   const texts = (yield* mapSliced(rows, mistakeOf)).filter((text) => text !== '');
   for (const name of receiversWith(leader.notify.config()?.choices ?? new Map(), 'open'))
-    texts.push(`A new receiver gets only what names it, because ${openText(name)}.`);
+    texts.push(`A new receiver gets no problems by default, because ${openText(name)}.`);
   texts.push(...storedAbbreviations(leader.state()));
   if (texts.length === 0) return [];
   const { isOpen: _, ...draft } = draftOf(leader, 'config', 'definitions', leader.id);

@@ -188,7 +188,7 @@ function withheldOf(
   const names = (waits: typeof all) => waits.map(({ receiver }) => receiver).join(', ');
   const texts = [...Map.groupBy(shown, ({ why }) => why('', '')).values()].map((same) => {
     const who = [...Map.groupBy(same, ({ when }) => when)].map(
-      ([when, waits], at) => `${names(waits)}${at === 0 ? ' will be told' : ''} ${when}`,
+      ([when, waits], at) => `${names(waits)}${at === 0 ? ' will be notified' : ''} ${when}`,
     );
     return same[0]!.why(who.join(', '), names(same));
   });

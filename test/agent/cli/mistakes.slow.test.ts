@@ -153,13 +153,13 @@ test.each([
   [
     `${server}notify: {receivers: [{name: a, type: slack, url: "https://example.com", default: false}]}`,
     1,
-    'nobody would hear of the failures that no route takes: give a receiver `default: true`, or end the routes',
+    'nobody would be notified of the failures that no route selects: give a receiver `default: true`, or end the routes',
   ],
   [`notify: {${receivers}}`, 0, 'store it with `rollcall apply`'],
   [
     withDefaults('escalate_after: 15m, escalate_to: pager'),
     0,
-    '"pager" is told at once, because it has `default: true`',
+    '"pager" is notified at once, because it has `default: true`',
   ],
   [withDefaults('hours: "09:00-17:00"'), 0, '"ops" gets all critical problems at all hours'],
   [withDefaults('delay: 1m'), 0, 'no errors, no warnings'],

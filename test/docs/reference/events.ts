@@ -32,7 +32,7 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'node.missing':
     'A node was shut down and has not rejoined within its `missing_after`. Its state stays `left`.',
   'node.retired':
-    'The servers no longer expect a failed or stopped node to rejoin, for example after `rollcall force-leave`, whose author is in `Evidence` as in `maintenance.started`.',
+    'The servers no longer expect a failed or stopped node to rejoin, for example after `rollcall force-leave`. `Evidence` says who ran that command, as in `maintenance.started`.',
   'node.reaped': 'A node was removed from the catalog. `Evidence` has its `Title`, if any.',
   'node.evidence':
     'The probe results that led to the failure of a node, if they reached the leader only after it had written `node.failed`. `Ref` is the offset of that event.',
@@ -40,14 +40,14 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'check.removed': 'A check was removed.',
   'check.changed': 'The status of a check has changed. A new output alone is not an event.',
   'check.updated':
-    'A check has other labels, or its service other tags, or its node another site. `From` and `To` are both its status.',
-  'service.updated': 'A service has other tags, or its node another site.',
-  'node.updated': 'A node belongs to another site. `From` and `To` are both its state.',
+    'The labels of a check, the tags of its service, or the site of its node have changed. `From` and `To` are both its status.',
+  'service.updated': 'The tags of a service, or the site of its node, have changed.',
+  'node.updated': 'The site of a node has changed. `From` and `To` are both its state.',
   'service.registered': 'A service was registered.',
   'service.deregistered':
     'A service was removed. The checks that it still had were removed just before, with the cause `cascade`.',
   'service.retired':
-    'The servers have stopped counting the [deregistered instances of a service as failed](problems.md#failed-instances-that-are-deregistered), for example after `rollcall retire`, whose author is in `Evidence`.',
+    'The servers have stopped counting the [deregistered instances of a service as failed](problems.md#failed-instances-that-are-deregistered), for example after `rollcall retire`. `Evidence` says who ran that command.',
   'service.changed':
     'A service has fewer healthy instances than its `min_passing` (`To` is `critical`), or has enough again (`To` is `passing`).',
   'maintenance.planned':
@@ -65,10 +65,11 @@ const kinds: Readonly<Record<EventKind, string>> = {
   'incident.released':
     'A person has released an acknowledged problem. `Evidence` has `Incident`, `By` and `AccessorID` as in `incident.acknowledged`. `Ended` lists the acknowledgements that have ended, each with `By` and perhaps `Receiver`.',
   'repair.started':
-    '[`rollcall repair`](../how-to/restart-a-failed-service.md) runs its command. `Output` counts the attempt.',
-  'repair.ended': '`Output` says how the command has ended, and whether the check works again.',
+    '[`rollcall repair`](../how-to/restart-a-failed-service.md) has started its command. `Output` says which attempt this is.',
+  'repair.ended':
+    'An attempt of `rollcall repair` has ended. `Output` says how the command has ended, and whether the check works again.',
   'note.added':
-    '`rollcall note TEXT` has written `Output`: one line of up to 500 characters. That needs `oncall:write`. `Evidence` has `By` and `AccessorID`.',
+    'Somebody has written a note with `rollcall note TEXT`, which needs `oncall:write`. `Output` is the note: one line of up to 500 characters. `Evidence` has `By` and `AccessorID`.',
   'definitions.applied':
     '`rollcall apply` has changed [fleet checks, targets](fleet.md) or cron jobs. In `Evidence`, `By` is the author, and `AccessorID` identifies the ACL token. `Added`, `Changed` and `Removed` each have the number of definitions (`Count`) and the first 100 of their names (`Names`). If a person has changed a [notice for customers](web-page.md#notices-and-the-feed), `Notice` has its id instead. For a token that may read all definitions, `Changes` has up to 32 KiB of their values `Before` and `After`, without secrets, and `ChangesOmitted` counts the rest. A change of the link or time zone of messages has only `By` and `AccessorID`.',
   'session.ended':
@@ -113,7 +114,7 @@ const causes: Readonly<Record<EventCause, string>> = {
   raft: 'An election, or a change of the Raft configuration.',
   cascade:
     'The check, service or maintenance has come, gone or changed together with its node or service, which has an event of its own.',
-  late: 'A node went or returned while the servers had no leader, or the servers have learned late that the problem of a service began or ended. Other late events keep their cause. `ObservedAt` says when it happened.',
+  late: 'A node failed, left or returned while the servers had no leader, or the servers have learned late that the problem of a service began or ended. Other late events keep their cause. `ObservedAt` says when it happened.',
 };
 
 const copySection = [
@@ -145,7 +146,7 @@ const copySection = [
   ]),
   '### Filters of a snapshot',
   'A snapshot lists a node, service or check if the filter matches an event with its names, status and `Scope`. So `label=team=shop` lists only checks, and `service=shop` lists services with their checks, but no nodes.',
-  'A subscriber also gets the event after which something no longer matches, marked with `Unlisted`. With `status=critical`, that is the recovery or removal of a critical check.',
+  'When an entry stops matching your filter, you still get the event of that change, marked with `Unlisted`. With `status=critical`, for example, you get the recovery or removal of a critical check.',
   'You cannot keep a copy with the two sorts of filters below, because they select single events and not a state. A stream sends only the events that match them, and a request for a snapshot refuses them:',
   list([
     'A filter with only some kinds of a row of the table, such as `kind=check.changed`. Select `check.*` instead.',

@@ -74,7 +74,11 @@ test.each([
   [[ops, acme], [forShop('acme'), { receiver: 'ops' }], undefined],
   [[ops, acme], [forShop('acme')], undefined],
   [[ops], [{ receiver: 'nobody' }, forShop('ops')], /^error routes.1: .*put that route later/],
-  [[ops], [{ receiver: 'ops' }, forShop('nobody')], /^warning routes.1: routes.0. sends all of it anyway/],
+  [
+    [ops],
+    [{ receiver: 'ops' }, forShop('nobody')],
+    /^warning routes.1: routes.0. sends all these problems anyway/,
+  ],
   [[ops], [{ ...forShop('nobody'), hours: '22:00-06:00' }], /^error routes.0.hours: has no effect/],
 ])('the receivers %j with the routes %j', (receivers, routes, mistake) => {
   expect(mistakesOf({ receivers, routes }).slice(0, 1)).toEqual(

@@ -128,7 +128,9 @@ export const applied = z.object({
   Uncompared: z
     .array(z.object({ Kind: change.shape.Kind, Name: text, Keys: z.array(text) }))
     .optional()
-    .describe("The hidden values that are written out, which a reviewer's dry run cannot compare."),
+    .describe(
+      'In the dry run of a reviewer: the values in the request that may be secrets, and were therefore not compared.',
+    ),
   Warnings: z.array(text).describe('Definitions that select no host, or that hosts refuse.'),
   Rerouted: z
     .object({
@@ -154,7 +156,9 @@ export const applied = z.object({
       Names: z.array(text).describe('The first 100.'),
     })
     .optional()
-    .describe('Set if the time zone of the cluster changes: what names no zone, and so follows it.'),
+    .describe(
+      'Set if the time zone of the cluster changes. It lists what has no time zone of its own, and so moves to the new zone.',
+    ),
   Offset: count.describe('Of the event `definitions.applied`; 0 if nothing was written.'),
 });
 export type ApiApplyResult = JsonOf<typeof applied>;

@@ -62,7 +62,7 @@ const applying = {
     'dry-run': 'Only report what would change.',
     strict: 'With `dry-run`: refuse a change that needs `prune`, in place of warning about it.',
     prune:
-      'Remove the stored definitions that the body does not have, except those of the web page. A body without `notify` keeps the applied `notify`. For seven days, the same definition gets back its URL, hidden values and silences.',
+      'Remove the stored definitions that the body does not have, except those of the web page. A body without `notify` keeps the applied `notify`. If you apply a removed definition again within seven days, it gets back its URL, hidden values and silences.',
     by: 'Name of the author, which is recorded in the event `definitions.applied`.',
   },
   body: 'definitions',
@@ -87,7 +87,7 @@ export const applyRoutes = defineRoutes(schemas, {
   },
   'GET /v1/apply': {
     summary:
-      'Returns all definitions that `rollcall apply` or the web page has stored. What may be a secret is `(hidden)`, which `PUT /v1/apply` replaces with the stored value.',
+      'Returns all definitions that `rollcall apply` or the web page has stored. A value that may be a secret appears as `(hidden)`. If you send that back with `PUT /v1/apply`, the stored value is kept.',
     ...forReaders,
     query: {
       'with-secrets': 'Show the secrets of checks, but not those in `notify`. Needs `operator:write`.',

@@ -38,7 +38,8 @@ export const definitionRoutes = defineRoutes(schemas, {
     handler: list,
   },
   'GET /v1/definitions/{name}': {
-    summary: 'Returns the definition of a target, cron job or receiver. What may be a secret is `(hidden)`.',
+    summary:
+      'Returns the definition of a target, cron job or receiver. A value that may be a secret appears as `(hidden)`.',
     ...forEditors,
     query: { base, kind },
     answer: 'definition',

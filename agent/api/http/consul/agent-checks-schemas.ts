@@ -51,7 +51,7 @@ export const repairStep = z.strictObject({
     .array(text)
     .default([])
     .describe(
-      'The units or containers that the command restarts. A parent that checks one of them holds nothing back.',
+      'The units or containers that the command restarts. If the check depends on a check of one of them, that dependency does not delay the repair.',
     ),
   isTrial: z.boolean().default(false).describe('Only verifies that the check can be repaired.'),
 });

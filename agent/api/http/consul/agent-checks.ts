@@ -66,7 +66,7 @@ export const agentCheckRoutes = defineRoutes(schemas, {
   },
   'PUT /v1/agent/check/repair/{check_id}': {
     summary:
-      'Waits up to 30 seconds for an attempt of `rollcall repair`, or takes its outcome and waits for the check.',
+      'Used by `rollcall repair`. Waits up to 30 seconds until a repair should be attempted. After an attempt, takes its outcome and waits for the check.',
     access: { inHandler: ['agent:write', 'node:write', 'service:write', 'check:write'] },
     rights: `${updateRights} \`agent:write\` for this node allows every check.`,
     body: 'repairStep',

@@ -46,7 +46,7 @@ export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'
       cursor: 'Continue after the acknowledged offset of this cursor.',
       confirms:
         'With `cursor`: the subscriber acknowledges its events. If it leaves one unacknowledged for 10 s, a waiting subscriber gets the cursor.',
-      open: 'With `cursor`, for a subscriber that begins with the open problems: a record with `Takeover` says when the stream has got the cursor, and only a `PUT` creates the cursor.',
+      open: 'With `cursor`, for a subscriber that begins with the open problems. The stream sends a record with `Takeover` when it becomes the active subscriber. It does not create a missing cursor: do that with a `PUT`.',
       warn_after:
         'Sets how long an event may wait for the cursor before the servers warn: a duration, or `never`. A new cursor has `5m`.',
       ...eventFilter,
@@ -63,7 +63,7 @@ export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'
       q: 'Only events that contain all of these words, in their names, kind, status or output.',
       since: 'Only events that were written at this time or later, such as `2026-11-01T03:00:00Z`.',
       timeline:
-        '`newest` or `oldest`: sort by the time of observation, from that end. `since` then means that time, and `service` also selects what its hosts did to it.',
+        'Sort by the time at which each change was observed, and begin with the `newest` or the `oldest`. `since` then refers to that time too, and `service` also selects the events of hosts that have affected the service.',
       until: 'With `timeline`: only events that were observed before this time.',
       before: 'Only events before this offset. With `timeline`: continue after this event.',
       after: 'Only events after this offset.',
@@ -74,7 +74,7 @@ export const eventRoutes = defineRoutes(() => import('./event-routes-schemas.ts'
   },
   'GET /v1/events/snapshot': {
     summary:
-      'Returns the nodes, services and checks that the filter selects, with the offset of the last event that they reflect. The events after that offset, with the same filter, keep them up to date.',
+      'Returns the nodes, services and checks that the filter selects, with the offset of the last event that they reflect. To keep your copy up to date, follow the events after that offset with the same filter.',
     access: { filtered: ['node:read', 'service:read'] },
     query: eventFilter,
     answer: 'snapshot',

@@ -111,7 +111,7 @@ async function catalogMetrics(rpc: Rpc): Promise<Metric[]> {
     ),
     gauge(
       'rollcall_site_up',
-      'Whether a site is alive. The value is 0 while the servers hear none of its hosts.',
+      'Whether a site is alive. The value is 0 while none of its hosts is in contact with the servers.',
       remote.sites
         .filter(([, state]) => state !== 'left')
         .map(([site, state]) => ({ labels: { site }, value: state === 'alive' ? 1 : 0 })),

@@ -51,7 +51,7 @@ export const ackRoutes = defineRoutes(schemas, {
   },
   'PUT /v1/notify/ack': {
     summary:
-      "Acknowledges a problem, to say that somebody is working on it. No more reminders are sent for that problem. Each person has an acknowledgement and a comment of their own. Only `operator:write` lets `By` replace a token's name.",
+      'Acknowledges a problem, to say that somebody is working on it. No more reminders are sent for that problem. Each person has an acknowledgement and a comment of their own. With a personal token, the name of the token is recorded. Only a token with `operator:write` can give another name in `By`.',
     access: { inHandler: silencePermissions },
     query: {
       first:

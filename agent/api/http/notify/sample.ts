@@ -52,7 +52,8 @@ export const sampleRoutes = defineRoutes(() => import('../../../../proto/schema/
     },
   },
   'PUT /v1/notify/heartbeat': {
-    summary: 'Sets the heartbeat of the web page. The rules and errors are those of its receivers.',
+    summary:
+      'Sets the URL of the heartbeat, as the web page does. The same rules and errors apply as for a receiver in `POST /v1/definitions`.',
     access: 'operator:write',
     query: { test: 'Only request the URL once.', by: 'Name of the author.' },
     body: 'heartbeatInput',

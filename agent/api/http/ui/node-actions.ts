@@ -49,7 +49,7 @@ export const nodeActionRoutes = defineRoutes(() => import('./node-actions-schema
   },
   'PUT /v1/agent/work/{id}': {
     summary:
-      'Reports the progress of `rollcall maint -- COMMAND`, and returns that of its maintenance. The caller chooses a number as the id, and repeats all parameters.',
+      'Used by `rollcall maint -- COMMAND`. The request reports the state of the command, and the response has the state of its maintenance. The caller chooses a number as the id, and sends all parameters with every request.',
     access: { inHandler: ['node:write', 'service:write', 'oncall:write'] },
     query: {
       command: '`waiting`, `running`, `finished` or `cancelled`. Repeat `waiting` at least every 10 s.',

@@ -60,7 +60,7 @@ export const statusPageRoutes = defineRoutes(() => import('../../../../proto/sch
   },
   'GET /v1/status/page': {
     summary:
-      'Returns the data of the public status page, or status 404 if there is none. Only `ports.status_page` serves an applied page.',
+      'Returns the data of the public status page, or status 404 if there is none. A page that was stored with `rollcall apply` is served only on `ports.status_page`.',
     answer: 'statusPage',
     ...forAnyone,
     handler: async (_request, context) => data(context, await onlyNotices(context)),

@@ -136,7 +136,7 @@ export async function prepareNotify(
     assumed === undefined
       ? []
       : [
-          `this token cannot compare destinations, so "${assumed}" is taken for a renamed receiver. If it is a new one, it needs \`default: true\` or \`default: false\``,
+          `this token may not see where receivers send their messages, so the dry run assumes that "${assumed}" is a renamed receiver. If it is a new one, it needs \`default: true\` or \`default: false\``,
         ];
   if (unchosen !== undefined) {
     const at = plan.block?.receivers?.findIndex(({ name }) => name === unchosen);

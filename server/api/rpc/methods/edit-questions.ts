@@ -21,7 +21,9 @@ export function* findQuestions(state: Readonly<State>, given: Given): Work<strin
   if (given.kind !== 'targets') return [];
   const { select } = given.definition;
   if (!agentNodes(state).some((row) => row.state !== 'left' && mayCheckTarget(select, row)))
-    return ['no host matches “Where it is checked from”, so it would get no results, which is notified'];
+    return [
+      'no host matches “Where it is checked from”, so it would get no results, and its receivers would be notified of that',
+    ];
   const before = comparable(given.before);
   const added = comparable(given).filter((address) => !before.includes(address));
   for (const row of added.length > 0 ? [...state.applied.targets.values()] : []) {

@@ -195,7 +195,7 @@ async function lossesOf(
     ...lossTexts({ ...losses, receivers: losses.receivers.filter(stays) }),
     ...(before.receivers.length === 0 && unroutedSeverity(after)
       ? [
-          'no receiver gets everything, so this one is told that failures reach nobody: add your own receiver first',
+          'no receiver gets everything, so this one would get a warning that failures reach nobody: first add your own receiver, with “Gets everything”',
         ]
       : []),
     ...ofServers

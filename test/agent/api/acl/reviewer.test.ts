@@ -72,7 +72,7 @@ test.each([
   expect(right).toEqual(await review('wr0ngXYZ1'));
   expect(right).toMatchObject({
     code: 3,
-    out: expect.stringContaining('what may be a secret was not compared'),
+    out: expect.stringContaining('a value that may be a secret was not compared'),
   });
 });
 
@@ -140,9 +140,9 @@ test('a reviewer can rename one of several receivers without `default`, but cann
   const review = (...names: string[]) => apply('reviewer', text(...names), '--dry-run', '--prune');
   const renamed = await review('a', 'c');
   expect(renamed.code).toBe(0);
-  expect(renamed.out + renamed.error).toContain('"c" is taken for a renamed receiver');
+  expect(renamed.out + renamed.error).toContain('assumes that "c" is a renamed receiver');
   expect(await review('a', 'b', 'c')).toMatchObject({
     code: 1,
-    error: expect.stringContaining('it is open'),
+    error: expect.stringContaining('it is unclear which problems'),
   });
 });

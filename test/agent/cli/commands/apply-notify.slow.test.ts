@@ -80,9 +80,7 @@ test('errors name the line and no secret', async () => {
 
 test('a further receiver must say whether it gets everything', async () => {
   const more = rules('more', siteUrl);
-  expect(await apply(more)).toMatch(
-    /applied.yml:1:.*"more" is to get everything.*default: true.*default: false/,
-  );
+  expect(await apply(more)).toMatch(/applied.yml:1:.*"more" should get.*default: true.*default: false/);
   expect(await apply(more.replace('type:', 'default: true, type:'))).toContain('+ receiver more');
 });
 

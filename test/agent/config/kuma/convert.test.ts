@@ -292,7 +292,7 @@ describe('who is told', () => {
     const notification = tables.notification!.map((each) => ({ ...each, is_default: 0 }));
     expect(toldOf({ ...tables, notification }, 'nas', '')).toEqual(['dev']);
     const ofCustomers = { ...tables, notification, monitor_notification: links([2, 1], [3, 2]) };
-    expect(() => toldOf(ofCustomers, 'nas', '')).toThrow('nobody would hear of the failures');
+    expect(() => toldOf(ofCustomers, 'nas', '')).toThrow('nobody would be notified of the failures');
     expect(convert(ofCustomers).summary).toContain('Before you apply the file, choose who');
     const monitor_notification = links([2, 1], [2, 2], [2, 3], [3, 1], [3, 3]);
     expect(toldOf({ ...tables, notification, monitor_notification }, 'nas', '')).toEqual(['ops', 'pager']);
@@ -398,7 +398,7 @@ test('a maintenance that cannot be converted is not among the commands, which ge
 test('a database whose address has a password with @ in its query is left out without quoting it', () => {
   const database_connection_string = 'postgres://db.example.com:5432/x?user=u&password=ab@MARKER';
   const converted = convert({ monitor: [{}, { type: 'postgres', database_connection_string }] });
-  expect(converted.summary).toContain('cannot tell its host from its password');
+  expect(converted.summary).toContain('cannot separate its host from its password');
   expect(JSON.stringify(converted)).not.toMatch(/marker/i);
 });
 

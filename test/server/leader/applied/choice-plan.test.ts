@@ -14,7 +14,7 @@ const [ops, acme, team] = [chat('ops'), chat('acme'), chat('team')];
 const on = (receiver: typeof ops) => ({ ...receiver, default: true });
 const off = (receiver: typeof ops) => ({ ...receiver, default: false });
 const toAcme = { receiver: 'acme', match: { node: 'acme-*' } };
-const refusal = /"acme" is to get everything.*`default: true`.*`default: false`/;
+const refusal = /"acme" should get.*`default: true`.*`default: false`/;
 
 /** The files of one `rollcall apply --prune`. `named` are the `receivers` of a target. */
 type Files = NotifySettings & { readonly named?: string[] };
@@ -112,12 +112,12 @@ test.each<[string, Files[], string[] | RegExp]>([
   [
     'it is left alone',
     [{ receivers: [ops, acme], routes: [toAcme] }, { receivers: [acme] }],
-    /nobody would hear/,
+    /nobody would be notified of the/,
   ],
   [
     'all routes go, and each receiver came with one',
     [{ receivers: [ops, acme], routes: [toAcme, { receiver: 'ops' }] }, { receivers: [ops, acme] }],
-    /nobody would hear/,
+    /nobody would be notified of the/,
   ],
   [
     'the first receiver is named later',

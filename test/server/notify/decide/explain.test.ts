@@ -33,7 +33,7 @@ test('a problem says who has got it, or why not', () => {
   run.disk('warning');
   expect(why()).toBe('[] a route sends it to nobody');
   run.disk('critical', 1);
-  expect(why()).toBe('[] ops will be told in 2 s, boss in 15 min');
+  expect(why()).toBe('[] ops will be notified in 2 s, boss in 15 min');
   run.answer = () => ({ kind: 'retry', reason: 'HTTP 503' });
   run.seconds(3);
   expect(why()).toBe('[] not yet delivered to ops');
@@ -44,7 +44,7 @@ test('a problem says who has got it, or why not', () => {
   run.answer = () => ({ kind: 'delivered', detail: '' });
   run.core.deliveries.retryFailed();
   run.seconds(5);
-  expect(why()).toBe('[ops] boss will be told in 15 min');
+  expect(why()).toBe('[ops] boss will be notified in 15 min');
   run.write(acknowledge(disk));
   expect(why()).toBe('[ops] acknowledged by ann');
   run.check('new', { status: 'critical' });

@@ -110,7 +110,7 @@ test('the command, the metrics and the status page show the same failure', async
     /^(\d) problems?;(?: (\d) (?:failing during the start period|not counted yet);)?/.exec(summary!) ?? [];
   expect(Number(open) + Number(expected)).toBe(blocks.length);
   expect(await run('problems')).toMatch(
-    /cause +shop on web-1 is down: refused .*\n +Notified ops; boss will be told in /,
+    /cause +shop on web-1 is down: refused .*\n +Notified ops; boss will be notified in /,
   );
   expect(await run('problems')).toMatch(/critical +shop is down.*\n.*0 of 1.*\n.*on web-1 is critical/);
   expect((await request('GET', '/metrics')).text).toContain(

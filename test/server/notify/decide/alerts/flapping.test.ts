@@ -82,7 +82,7 @@ test('a list does not promise a new receiver a message while a flapping check pa
   const problems = listed(run);
   const config = notifyConfigOf(settingsOf({ receiver: ['ops', 'boss'] }));
   const of = runAtOnce(notificationsOf(run.fsm.fsm.state, problems, config, run.fsm));
-  expect(of(problems[0]!).withheld?.text).toBe('boss will be told if it fails again');
+  expect(of(problems[0]!).withheld?.text).toBe('boss will be notified if it fails again');
 });
 
 test.each([

@@ -91,7 +91,7 @@ const stories: Record<string, Story> = {
       run.seconds(1);
       run.write(endSilence);
     },
-    says: 'ops will be told if it fails again; it was held back until it was removed',
+    says: 'ops will be notified if it fails again; it was held back until it was removed',
     sent: [],
   },
   further_finding: {
@@ -109,7 +109,7 @@ const stories: Record<string, Story> = {
       });
       run.seconds(10);
     },
-    says: 'ops will be told in 40 s, because this is a further finding',
+    says: 'ops will be notified in 40 s, because this is a further finding',
     sent: ['ops after 40 s'],
   },
   acknowledged: {
@@ -142,14 +142,14 @@ const stories: Record<string, Story> = {
       run.shutDown();
     },
     about: 'shop',
-    says: 'ops will be told if it fails again; its instances are gone or in maintenance',
+    says: 'ops will be notified if it fails again; its instances are gone or in maintenance',
     // After 10 minutes the host is missing, and the rest of the delay passes.
     sent: ['ops after 620 s'],
   },
   delay: {
     routes: [{ receiver: 'ops', delay: '40s', group: 'check', group_wait: '5s' }],
     play: (run) => run.disk('critical', 10),
-    says: 'ops will be told in 35 s',
+    says: 'ops will be notified in 35 s',
     sent: ['ops after 35 s'],
   },
   parent_verdict: {
@@ -159,7 +159,7 @@ const stories: Record<string, Story> = {
       run.seconds(4);
     },
     about: 'cart',
-    says: 'ops will be told in 6 s, unless a parent has failed too',
+    says: 'ops will be notified in 6 s, unless a parent has failed too',
     sent: ['ops after 6 s'],
   },
   stopping: {
@@ -176,7 +176,7 @@ const stories: Record<string, Story> = {
       }
     },
     about: 'check-a',
-    says: 'ops will be told in 2 s, unless it is only being stopped',
+    says: 'ops will be notified in 2 s, unless it is only being stopped',
     sent: ['ops after 2 s'],
   },
   parent_recovery: {
@@ -185,7 +185,7 @@ const stories: Record<string, Story> = {
       run.disk('passing', 5);
     },
     about: 'cart',
-    says: 'ops will be told in 25 s, unless it recovers as its parent has',
+    says: 'ops will be notified in 25 s, unless it recovers as its parent has',
     sent: ['ops after 25 s'],
   },
   escalation: {
@@ -196,7 +196,7 @@ const stories: Record<string, Story> = {
       run.write(endSilence);
       run.seconds(60);
     },
-    says: 'boss will be told in 4 min',
+    says: 'boss will be notified in 4 min',
     sent: ['boss after 240 s'],
   },
 };
@@ -222,7 +222,7 @@ test('the list gives the `group_interval` for a problem that will join an open i
   run.disk('critical', 8);
   run.check('load', { status: 'critical' });
   run.seconds(1);
-  expect(run.listed('load').withheld?.text).toBe('ops will be told in 49 s');
+  expect(run.listed('load').withheld?.text).toBe('ops will be notified in 49 s');
   run.seconds(48);
   expect(run.take()).toEqual(['ops firing 1: web (1)']);
   run.seconds(1);
@@ -242,8 +242,8 @@ test('a check that will run again after its parent has recovered first gets its 
   expect(run.listed('cart').withheld?.text).toBe('held back while rollcall waits for a new result');
 });
 
-test('receivers that will be told at the same time are named together', () => {
+test('receivers that will be notified at the same time are named together', () => {
   const run = new Scenario({ receiver: 'ops', delay: '1m' }, { receiver: 'boss', delay: '1m' });
   run.disk('critical', 20);
-  expect(run.listed('disk').withheld?.text).toBe('ops, boss will be told in 40 s');
+  expect(run.listed('disk').withheld?.text).toBe('ops, boss will be notified in 40 s');
 });

@@ -201,12 +201,12 @@ test('a receiver that is told of a root for its own website does not get the not
   expect(s.fsm.log.find(({ Kind }) => Kind === 'alert.opened')?.Title).toContain('gw.example.com');
 });
 
-test('the list says when a named receiver will be told of a new warning', () => {
+test('the list says when a named receiver will be notified of a new warning', () => {
   const s = scenario([target('shop', ['mail', '!chat'])]);
   s.fleet.setTarget('shop', 'warning');
   s.seconds(60);
   const { state } = s.fsm.fsm;
   const open = listOpenProblems(state, s.fsm);
   const of = runAtOnce(notificationsOf(state, open, notifyConfigOf(settingsWith()), s.fsm));
-  expect(of(open[0]!).withheld?.text).toBe('mail will be told in 14 min');
+  expect(of(open[0]!).withheld?.text).toBe('mail will be notified in 14 min');
 });
