@@ -50,7 +50,7 @@ test('the dry run names the problems and the ignored file, and the applied rules
     /\+ receiver ops\nOpen problems that would go to other receivers:\n +\S+\/gone: old → ops\n/,
   );
   expect(dryRun).toMatch(/warning: on \S+, `notify` in \/\S+ is ignored/);
-  expect(await run('export')).toMatch(/cron_jobs: \[\]\nnote: this output leaves out the notify /);
+  expect(await run('export')).toMatch(/cron_jobs: \[\]\nnote: this output leaves out the block `notify` /);
   expect(await apply(text)).toMatch(/nothing was applied: .*the receiver old gets nothing.*--prune/);
   await apply(text, '--prune');
   await expect.poll(paths).toContain('/SECRET-1');
