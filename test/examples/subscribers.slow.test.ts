@@ -1,6 +1,6 @@
 /** Runs the example subscribers side by side, with a real server. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -85,7 +85,12 @@ describeWithPeers('the example subscribers', ['curl', 'python3'], () => {
     await server.set({ a: 'pass', b: 'fail', c: 'fail' });
     const all = ['opened a', 'resolved a', 'opened b', 'opened c'];
     await expectTold(first, all, all, all);
+    // Each program prints an alert before it stores it, and must not be killed between the two.
     await server.untilAcknowledged('tickets');
+    const storedByPython = () => Object.keys(JSON.parse(readFileSync(files[1]!, 'utf8')).open);
+    const storedByShell = () => readFileSync(`${files[2]}.open`, 'utf8').trim().split('\n');
+    await expect.poll(storedByPython, polling).toHaveLength(2);
+    await expect.poll(storedByShell, polling).toHaveLength(2);
     for (const each of first) each.kill();
 
     await restore();
