@@ -105,6 +105,11 @@ export interface Problem extends ProblemSubject {
    * acknowledgements were about the outage.
    */
   readonly improvedOffset?: number | undefined;
+  /**
+   * Offset of the first result of a check that had only been stale. Earlier acknowledgements were about the
+   * lack of results.
+   */
+  readonly downOffset?: number | undefined;
   /** Set only in lists for people, which keep a flapping problem open while its check passes. */
   readonly isFlapping?: boolean;
   /** Set if such a problem is listed although it has recovered for the moment. */

@@ -4,9 +4,14 @@
  */
 
 import { keepsEachAcknowledgement } from '../fsm/problems/acknowledgements.ts';
+import { afterLackOfResults } from '../fsm/problems/lifecycle.ts';
 import { type StepPart, was } from './step.ts';
 
 export const acknowledgements: StepPart = {
-  // An acknowledgement replaced the one before it, and every link stopped all routes.
-  formerRules: [was(keepsEachAcknowledgement, () => false)],
+  formerRules: [
+    // An acknowledgement replaced the one before it, and every link stopped all routes.
+    was(keepsEachAcknowledgement, () => false),
+    // An acknowledgement of a stale check also covered its failure.
+    was(afterLackOfResults, () => ({})),
+  ],
 };

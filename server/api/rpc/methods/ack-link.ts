@@ -120,7 +120,8 @@ function takesMore(state: Readonly<State>, given: readonly Acknowledgement[]): b
 function givenByLink(state: Readonly<State>, target: AckTarget): Acknowledgement[] {
   let { offset } = state.lostHistory;
   for (const { key, notifiedOffset } of incidentAlerts(state, target.incident, target.receiver) ?? []) {
-    const failedOffset = rowWithKey(state, key)?.severityOffset ?? 0;
+    const row = rowWithKey(state, key);
+    const failedOffset = Math.max(row?.severityOffset ?? 0, row?.downOffset ?? 0);
     offset = Math.max(offset, notifiedOffset, failedOffset, releasedOffset(state, key));
   }
   return storedAcknowledgements(state, target).filter((each) => each.offset > offset);

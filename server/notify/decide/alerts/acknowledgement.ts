@@ -20,7 +20,7 @@ import type { Recipient } from '../routing/routing.ts';
  * Returns the acknowledgements of the problem and of the incidents that contain it. An acknowledgement ends
  * when the severity changes. It also ends when the check or node recovers and fails again, unless it is
  * flapping or the end of its warning was not told yet, when a warning is told with a further finding, when
- * somebody releases the problem, and when history is lost.
+ * a stale check turns out to be down, when somebody releases the problem, and when history is lost.
  */
 export function acknowledgementsOf(
   { acknowledgements, lostHistory }: Readonly<State>,
@@ -49,6 +49,7 @@ export function acknowledgementsOf(
   );
   const endedOffset = Math.max(
     lostHistory.offset,
+    (problem.downOffset ?? 0) - 1,
     releasedOffset({ acknowledgements }, problem.key),
     // One receiver has been told again of a failure that lasted, while the group of another may still wait.
     ...flapping.map(({ told }) =>

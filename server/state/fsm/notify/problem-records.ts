@@ -121,6 +121,7 @@ const problem = z.object({
   healthyMs: number.optional(),
   reopenedWallMs: number.optional(),
   improvedOffset: number.optional(),
+  downOffset: number.optional(),
   paused: z.enum(['', 'deregistered', 'left', 'pending']),
   isStarting: flag,
   startPeriodUntilWallMs: number.nullable(),

@@ -15,6 +15,7 @@ import type { HealthEvent } from '../../../../proto/schema/event.ts';
 import { withoutMiddle } from '../../../../proto/text/shorten.ts';
 import type { Change } from '../change.ts';
 import { excessKeys } from '../fair-order.ts';
+import { ruleOf } from '../former-rules.ts';
 import { hostOf } from './problem-index.ts';
 import { afterSlowRestart, endClusterMsOf, isStarting } from './start-period.ts';
 import {
@@ -122,6 +123,7 @@ export function fail(change: ProblemChange, failure: Failure, at: Moment): Probl
     earlierMs: row.ended?.status === 'passing' && row.subject.service !== '' ? row.failingMs : row.earlierMs,
     criticalSinceWallMs: row.criticalSinceWallMs ?? (isCritical ? at.wallMs : null),
     ...afterChangeOfSeverity(row, failure, at),
+    ...ruleOf(change.state, afterLackOfResults)(row, failure, at, isWorse || before === undefined),
     countedClusterMs: Math.max(row.countedClusterMs, at.clusterMs),
     isMarked: at.isInSilenceOrMaintenance,
     paused: '',
@@ -147,6 +149,20 @@ function afterChangeOfSeverity(row: ProblemRow, { status, start }: Failure, at: 
   return isReopened
     ? { earlierMs, criticalMs, criticalSinceWallMs, reopenedWallMs: at.wallMs }
     : { earlierMs, criticalMs: 0, criticalSinceWallMs: at.wallMs, start: start ?? row.start };
+}
+
+/**
+ * Records when a check whose failure began as a lack of results turns out to be down. `isNew` says that the
+ * failure begins now, or is no longer a warning. Call it through `ruleOf`.
+ */
+export function afterLackOfResults(
+  row: ProblemRow,
+  { status }: Failure,
+  at: Moment,
+  isNew: boolean,
+): Pick<ProblemRow, 'downOffset'> {
+  if (status === 'stale') return isNew ? { downOffset: null } : {};
+  return row.downOffset === null ? { downOffset: at.offset } : {};
 }
 
 /**

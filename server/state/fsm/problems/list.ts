@@ -156,6 +156,7 @@ function problemOf(row: ProblemRow, clusterMs: number, toWallMs: number): Proble
     healthyMs: row.healthyMs,
     reopenedWallMs: row.reopenedWallMs,
     ...(row.improved && { improvedOffset: row.improved.offset }),
+    ...(row.downOffset && { downOffset: row.downOffset }),
     paused: row.paused,
     isMarked: row.isMarked,
     causes: row.causes,

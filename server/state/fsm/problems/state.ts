@@ -71,6 +71,8 @@ export const problemRow = z.object({
   reopenedWallMs: z.number().optional(),
   /** The offset of the event with which the check last improved to a warning, and the end of that outage. */
   improved: z.object({ offset: count, clusterMs: z.number() }).optional(),
+  /** Null while the check has only been stale in this failure. */
+  downOffset: count.nullable().optional(),
   /**
    * The time up to which `failingMs` and `criticalMs` have been counted; `counted` adds the time since then.
    * For a problem that is paused or has ended, this is the last moment at which the check, node or service

@@ -1,5 +1,6 @@
 /** A target that nobody checks any more is named to its receivers, once. */
 import { expect, test } from 'vitest';
+import { acknowledge } from '../../commands.ts';
 import { Teams, target } from '../../teams.ts';
 
 const [port] = target('printer').checks;
@@ -107,4 +108,33 @@ test.each([
   run.fleet.start('a');
   set('critical');
   expect(named(run)).toEqual(expected);
+});
+
+test.each([
+  ['does not cover a failure that shows later', 'passing', ['ops', 'shop']],
+  ['still covers the failure from before', 'critical', []],
+] as const)('the acknowledgement of a stale target %s', (_, before, expected) => {
+  const run = checkedFrom({ a: {} });
+  const set = (status: 'passing' | 'critical' | 'stale') => {
+    run.fleet.setTarget('printer', status);
+    run.seconds(300);
+  };
+  const acknowledgePort = () => {
+    run.write(acknowledge({ node: 'printer', check: 'port' }));
+    run.seconds(10);
+    run.messages();
+  };
+  set(before);
+  run.fleet.fail('a');
+  set('stale');
+  acknowledgePort();
+  run.fleet.start('a');
+  set('critical');
+  expect(named(run)).toEqual(expected);
+
+  acknowledgePort();
+  set('stale');
+  set('critical');
+  run.hours(30);
+  expect(named(run)).toEqual([]);
 });
