@@ -100,6 +100,18 @@ function isCovered(state: Readonly<State>, warning: ServerWarning, name: string,
   });
 }
 
+/** Like `isCovered` for a new destination, at which only what was sent to its `places` counts. */
+function isCoveredAt(
+  { serverWarnings }: Readonly<State>,
+  warning: ServerWarning,
+  told: ReadonlyMap<number, Told>,
+  places: string,
+): boolean {
+  const hasArrived = ({ kind, offset, endedWallMs }: ServerWarning) =>
+    kind === 'delivery' && endedWallMs === null && told.get(offset)?.places === places;
+  return warning.kind === 'delivery' && serverWarnings.values().some(hasArrived);
+}
+
 /** Sends the warnings about the servers during one term of the leader. */
 export class WarningSender {
   readonly #leader: LeaderContext;
@@ -201,7 +213,12 @@ export class WarningSender {
       }
       // People are not told that something is failing which is over by now.
       const number = isOpen ? 1 : isForPeople(settings) ? 2 : sent + 1;
-      if (!isGeneral && isForPeople(settings) && !hasMoved && isCovered(state(), warning, name, sent)) {
+      if (
+        !isGeneral &&
+        isForPeople(settings) &&
+        (hasMoved ? isCoveredAt(state(), warning, told, places) : isCovered(state(), warning, name, sent))
+      ) {
+        if (hasMoved) told.set(warning.offset, { ...known, places });
         if (number > sent)
           await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });
         continue;

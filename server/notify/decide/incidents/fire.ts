@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import type { Incident, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
-import { deliveryOf, reachesAny } from '../../../state/fsm/notify/receipts.ts';
+import { deliveryOf, isOnlyElsewhere, reachesAny } from '../../../state/fsm/notify/receipts.ts';
 import { alertBytes, alertBytesMax } from '../../alert-list.ts';
 import { eventLogReceiver } from '../../notification.ts';
 import { overText } from '../../word/context-text.ts';
@@ -77,8 +77,10 @@ export function fire(
       ? contentOf('firing', failing)
       : failingContent(pass, incident, failing);
   // The end of a flapping alert waits, so its first message says that, also if this failure has lasted.
+  const isFirst = (each: PendingAlert) =>
+    isNew(each) || isOnlyElsewhere(each.known!.incident, each.known!.told, receiver.record);
   const isFlapping =
-    content.kind === 'firing' && pending.every(isNew) && failing.every(({ flapping }) => flapping !== 'no');
+    content.kind === 'firing' && pending.every(isFirst) && failing.every(({ flapping }) => flapping !== 'no');
   if (!isFlapping)
     return [notify(pass, incident, { ...content, ...informedPlacesOf(pass, receiver, group) })];
   const kind = failing.every(({ flapping }) => flapping === 'yes') ? 'flapping' : 'firing';

@@ -3,6 +3,7 @@
 import { isRemoteHost } from '../../../../proto/schema/catalog.ts';
 import { lastingClusterMsOf } from '../../../state/fsm/notify/flaps.ts';
 import type { IncidentHead, ToldAlert } from '../../../state/fsm/notify/incidents.ts';
+import { isOnlyElsewhere } from '../../../state/fsm/notify/receipts.ts';
 import { alertBytes } from '../../alert-list.ts';
 import { never } from '../../now.ts';
 import { isOpen, problemOf, stateOf } from '../alerts/states.ts';
@@ -89,13 +90,17 @@ export function isRemoteReturn({ input }: Pass, { node, status }: ToldAlert['ale
 }
 
 /** Returns from when on the last notification must be corrected; `never` if it is still true. */
-function outdatedClusterMsOf(pass: Pass, { receiver }: IncidentHead, told: ToldAlert): number {
+function outdatedClusterMsOf(pass: Pass, incident: IncidentHead, told: ToldAlert): number {
+  const { receiver } = incident;
   const state = stateOf(told);
   if (state === 'improved') return told.changedClusterMs + correctionMs;
   if (state !== 'flapping') return never;
   const problem = problemOf(pass, told);
   const hasRoute = pass.recipients(problem).some((each) => each.receiver === receiver);
   const isOutsideHours = hasRoute && pass.recipient(problem, receiver) === undefined;
+  // At a new destination, the correction would be the first message, which only a route may send.
+  const record = pass.input.receivers.find(({ name }) => name === receiver)?.record;
+  if (!hasRoute && isOnlyElsewhere(incident, told, record)) return never;
   return isOutsideHours || !needsAttention(pass, receiver, told)
     ? never
     : lastingClusterMsOf(pass.failures(told));

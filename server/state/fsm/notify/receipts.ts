@@ -64,6 +64,13 @@ export function reachesAny(places: readonly string[], receiver: ReceiverRecord |
   return places.some((place) => receiver?.places?.includes(place));
 }
 
+/** Whether the alert was accepted only at places that the receiver no longer has. */
+export function isOnlyElsewhere(...[incident, told, receiver]: Parameters<typeof deliveryOf>): boolean {
+  return (
+    deliveryOf(incident, told, receiver) === 'elsewhere' && !reachesAny(incident.receipt!.places, receiver)
+  );
+}
+
 /** Returns the receipt after a change. The acceptance of an older notification takes nothing back. */
 export function changedReceipt(before: Receipt, change: ReceiptChange): Receipt {
   const { acceptedNumber = 0, places = before.places } = change;

@@ -29,6 +29,16 @@ async function startServers(count: number, prepare: (receivers: TestReceivers) =
   return { cluster, receivers, leader: await cluster.grow(count) };
 }
 
+/** Lets the receivers of applied rules answer like `receivers`. */
+function appliedWith(receivers: TestReceivers): NonNullable<TestCluster['appliedNotify']> {
+  return {
+    files: () => [],
+    admit: async (resolved) => ({ resolved, secrets: [] }),
+    makeReceiver: (config) => receivers.makeReceiver(config),
+    ping: async () => {},
+  };
+}
+
 test("a customer's receiver is not told that another receiver is broken", async () => {
   const cluster = new TestCluster('delivery');
   const customer = { ...webhook('customer'), default: false };
@@ -49,12 +59,16 @@ test("a customer's receiver is not told that another receiver is broken", async 
   expect([...told]).toEqual(['ops']);
 });
 
-test("a customer's chat gets one warning about several broken receivers, and its end after the last", async () => {
+test("a customer's chat gets one warning about several broken receivers at each destination, and its end after the last", async () => {
   const cluster = new TestCluster('delivery');
   const broken = new Set(['a', 'b', 'c']);
-  const receivers = new TestReceivers({
-    receivers: [...[...broken].map(webhook), chat('customer', { default: false })],
+  const settingsOf = (url: string) => ({
+    receivers: [
+      ...['a', 'b', 'c'].map((name) => ({ ...webhook(name), default: true })),
+      chat('customer', { default: false, url }),
+    ],
   });
+  const receivers = new TestReceivers(settingsOf('https://example.com/old'));
   const kinds: string[] = [];
   receivers.answer = ({ receiver, kind }) => {
     if (broken.has(receiver)) return { kind: 'retry', reason: 'HTTP 500' };
@@ -62,12 +76,20 @@ test("a customer's chat gets one warning about several broken receivers, and its
     return { kind: 'delivered', detail: '' };
   };
   cluster.notify = () => receivers;
+  cluster.appliedNotify = appliedWith(receivers);
   const leader = await cluster.grow(1);
   await until(
     cluster,
     leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
   );
   await cluster.settle(120_000);
+  expect(kinds.splice(0)).toEqual(['firing']);
+  const notify = JSON.stringify(settingsOf('https://example.com/new'));
+  await until(
+    cluster,
+    leader.rpc.call('fleet.put', { definitions: [], notify, prune: true, dryRun: false, by: '' }),
+  );
+  await cluster.settle(30_000);
   expect(kinds).toEqual(['firing']);
   broken.delete('a');
   await cluster.settle(90_000);
@@ -336,12 +358,7 @@ test('a warning names a waiting outage again when its receiver gets another dest
       .splice(0)
       .flatMap(({ receiver, text }) => (receiver === 'ops' ? [text.match(/^Waiting.*/m)?.[0]] : []));
   cluster.notify = () => receivers;
-  cluster.appliedNotify = {
-    files: () => [],
-    admit: async (resolved) => ({ resolved, secrets: [] }),
-    makeReceiver: (config) => receivers.makeReceiver(config),
-    ping: async () => {},
-  };
+  cluster.appliedNotify = appliedWith(receivers);
   const leader = await cluster.grow(1);
   await until(
     cluster,

@@ -266,6 +266,34 @@ describe('a receiver with another destination', () => {
     expect(run.listed('disk')).toMatchObject({ notified: [], withheld: { reason: 'acknowledged' } });
   });
 
+  /** `ops` has been told that the disk is flapping. The disk then fails for good, after `change`. */
+  function flapsAndStaysDown(change: NotifySettings): string[] {
+    const run = started(only('a'));
+    for (let n = 0; n < 3; n++) {
+      run.disk('critical', 10);
+      run.disk('passing', 70);
+    }
+    expect(run.sent.splice(0).at(-1)!.kind).toBe('flapping');
+    run.restart(change);
+    run.disk('critical', 300);
+    return run.sent.flatMap(({ receiver, kind }) => (receiver === 'ops' ? kind : []));
+  }
+
+  test('reads there that a problem is flapping', () => {
+    expect(flapsAndStaysDown(only('b'))).toEqual(['flapping', 'firing']);
+  });
+
+  test.each([
+    ['a', ['firing']],
+    ['b', []],
+  ])(
+    'and no route reads that a flapping check keeps failing only where it knows of it: %s',
+    (path, kinds) => {
+      const receivers = [{ ...hook('ops', path), default: false }, hook('relief')];
+      expect(flapsAndStaysDown({ receivers })).toEqual(kinds);
+    },
+  );
+
   const mail = (...to: string[]) => ({
     type: 'email' as const,
     name: 'ops',
