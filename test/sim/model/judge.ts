@@ -42,6 +42,9 @@ const shortBreakS = 5;
 /** A message that was already on its way may arrive this long after its receiver has changed. */
 const inFlightS = 5;
 
+/** A chat that reads no names gets one warning for all broken receivers. The judge keeps it under this name. */
+const anyReceiver = 'receiver *';
+
 interface Acknowledgement {
   /** The failure during which it was given. */
   readonly failure: Failure;
@@ -103,7 +106,7 @@ class Judge {
         if (dueS < nowS) this.#violate(rule, `${text}, from ${Math.round(sinceS)} s`);
       this.#followReceivers();
       this.#followAcknowledgements();
-      for (; (told[next]?.atS ?? Infinity) <= nowS; next++) this.#receive(told[next]!);
+      for (; (told[next]?.atS ?? Infinity) <= nowS; next++) this.#receive(this.#asRead(told[next]!));
       this.#stillMissing = new Map();
       for (const thing of this.#things) {
         this.#expectMessages(thing);
@@ -128,8 +131,8 @@ class Judge {
       // The message about a group leaves out a flapping member that passes at that moment.
       const isGroup = action.what === 'gets another destination' && this.#programOf(action.receiver)?.groupS;
       const known = this.#last.get(action.receiver);
-      for (const name of known?.keys() ?? [])
-        if (!isGroup || !this.#hasFailedOften(name)) known!.delete(name);
+      for (const [name, last] of known ?? [])
+        if (!isGroup || isWaitingLine(last) || !this.#hasFailedOften(name)) known!.delete(name);
       for (const text of this.#missing.keys())
         if (text.startsWith(`${action.receiver} `)) this.#missing.delete(text);
     }
@@ -296,8 +299,8 @@ class Judge {
       return;
     const name = `receiver ${refusal.receiver}`;
     for (const chat of this.#audienceOfWarning(refusal)) {
-      const last = this.#last.get(chat)?.get(name);
-      if (last === undefined || !saysDown(last))
+      const last = this.#lastWarning(chat, name);
+      if (last === undefined)
         this.#expect(rules.told, chat, `does not hear of the broken ${name}`, toldWithinS);
       else if (this.#programOf(chat) === undefined)
         this.#expect(
@@ -307,6 +310,28 @@ class Judge {
           dayS + reminderSlackS,
         );
     }
+  }
+
+  /** The newest message that says to the receiver that the chat `name` is broken, with or without its name. */
+  #lastWarning(receiver: string, name: string): Told | undefined {
+    const fits = (each: string) =>
+      name === anyReceiver ? each.startsWith('receiver ') : each === name || each === anyReceiver;
+    return [...(this.#last.get(receiver)?.values() ?? [])]
+      .filter((each) => fits(each.name) && saysDown(each))
+      .sort((a, b) => a.atS - b.atS)
+      .at(-1);
+  }
+
+  /** An end without a name is that of all warnings. So is one with a name, if no other chat is known as broken. */
+  #endWarnings({ receiver, name }: Told): void {
+    const known = this.#last.get(receiver)!;
+    const { nowS } = this.#truth;
+    const isOtherBroken = [...this.#observed.firstRefusedS].some(
+      ([{ toS }, firstS]) => firstS + 60 <= nowS && nowS < toS,
+    );
+    if (name !== anyReceiver && isOtherBroken) return;
+    for (const each of known.keys())
+      if (name === anyReceiver ? each.startsWith('receiver ') : each === anyReceiver) known.delete(each);
   }
 
   /** The chat on duty. If that was the broken one all the time, a program for everything, or else the other team. */
@@ -324,7 +349,10 @@ class Judge {
         const isDown = saysDown(last);
         if (!isDown && (last.status !== 'warning' || last.kind === 'resolved' || last.hasEnded)) continue;
         const groupS = this.#programOf(receiver)?.groupS ?? 0;
-        if (this.#mayBe(last.name, isDown ? 'critical' : 'warning', 0)) continue;
+        // A chat that has handed the duty over reads no names any more, and gets one end after the last warning.
+        const readsNoNames = this.#programOf(receiver) === undefined && receiver !== this.#truth.onDuty;
+        const subject = readsNoNames && last.name.startsWith('receiver ') ? anyReceiver : last.name;
+        if (this.#mayBe(subject, isDown ? 'critical' : 'warning', 0)) continue;
         // That a critical problem has become a warning is a message about a failure, which can be held back.
         if (this.#mayBe(last.name, 'warning', 0) && this.#mayBeHeldBack(last.name)) continue;
         // Warnings share a message, and the end of a part waits up to 5 minutes for the others.
@@ -366,7 +394,10 @@ class Judge {
   #mayBe(name: string, severity: 'critical' | 'warning', withinS: number): boolean {
     const { nowS } = this.#truth;
     if (name.startsWith('receiver '))
-      return this.#refusalOf(name.slice('receiver '.length), withinS + retryS) !== undefined;
+      return (this.#history.teams?.refusals ?? []).some(
+        ({ receiver }) =>
+          [anyReceiver, `receiver ${receiver}`].includes(name) && this.#refusalOf(receiver, withinS + retryS),
+      );
     const thing = thingOf(this.#things, name);
     // Only the built-in checks have no thing, and their warnings are not judged.
     if (thing === undefined) return severity === 'warning';
@@ -389,13 +420,21 @@ class Judge {
     return own.filter(({ fromS, toS }) => refusal.fromS - 15 * 60 <= toS && fromS <= refusal.toS).length >= 3;
   }
 
+  #asRead(told: Told): Told {
+    const [, broken] = /^receiver (.*)/.exec(told.name) ?? [];
+    const isNameless = broken !== undefined && !told.title.split(' ').includes(broken);
+    return isNameless && this.#programOf(told.receiver) === undefined ? { ...told, name: anyReceiver } : told;
+  }
+
   #receive(told: Told): void {
     const { receiver, name, kind, title } = told;
     // A server that is killed may really be down for a moment.
     if (/^s\d\//.test(name)) return;
     if (!this.#isAtPresentDestination(told)) return;
     const known = this.#last.get(receiver) ?? this.#last.set(receiver, new Map()).get(receiver)!;
-    const before = known.get(name);
+    const isWarning = name.startsWith('receiver ');
+    const before = isWarning ? this.#lastWarning(receiver, name) : known.get(name);
+    if (isWarning && kind === 'resolved') this.#endWarnings(told);
     this.#judgeNames(told);
     this.#judgeGuests(told);
     // What the message about a restore does not list is over.
@@ -423,9 +462,7 @@ class Judge {
     const check = (rule: string, why: string | null) => {
       if (why !== null) this.#violate(rule, `${receiver} gets "${title}" (${kind}), ${why}`);
     };
-    // A line in a warning is no message of a route.
-    const isNews =
-      saysDown(told) && (before === undefined || !saysDown(before) || before.title.startsWith('Waiting: '));
+    const isNews = saysDown(told) && (before === undefined || !saysDown(before) || isWaitingLine(before));
     if (kind === 'repeat' && isNews) check(rules.isTrue, `but was never told that ${name} is critical`);
     const refusal = this.#refusalOf(receiver, retryS + toldWithinS);
     const isLate = refusal !== undefined && /\blate\b/.test(told.text);
@@ -450,7 +487,8 @@ class Judge {
       truth.changesOf(receiver, agoS).filter(({ what }) => what === 'gets another destination').length ===
         destination;
     if (isPresent(0)) return true;
-    if (!isPresent(inFlightS))
+    // A destination may have lasted for less than that time.
+    if (!Array.from({ length: inFlightS }, (_, n) => n + 1).some(isPresent))
       this.#violate(rules.meant, `${receiver} gets "${title}" at a former destination`);
     return false;
   }
@@ -647,6 +685,11 @@ class Judge {
     if (!this.#violations.has(rule))
       this.#violations.set(rule, `at ${Math.round(this.#truth.nowS)} s, ${text}`);
   }
+}
+
+/** A line in a warning about a broken chat is no message of a route. */
+function isWaitingLine({ title }: Told): boolean {
+  return title.startsWith('Waiting: ');
 }
 
 function saysDown({ kind, status, title, hasEnded }: Told): boolean {
