@@ -265,7 +265,7 @@ export class WarningSender {
       return { alerts: [], named: [], text: '', epoch: 0, hasChanged: false };
     const state = this.#leader.state();
     const broken = openWarnings(state).flatMap((each) => (each.kind === 'delivery' ? each.subject : []));
-    const missed = kind === 'delivery' ? missedBy(state, subject, broken) : [];
+    const missed = kind === 'delivery' ? missedBy(state, subject, broken, this.#leader.clusterMs()) : [];
     const all =
       kind === 'maintenance'
         ? forgottenProblems(this.#leader).map((each) => alertOf(each, 'single'))

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import { placesOf } from '../../../../server/notify/deliver/places.ts';
+import { missedBy } from '../../../../server/notify/records/missed-alerts.ts';
 import { hasGoneReceiver } from '../../../../server/notify/records/receivers.ts';
 import { membershipOf } from '../../fsm-harness.ts';
 import { Scenario } from '../scenario.ts';
@@ -356,6 +357,40 @@ describe('a receiver with another destination', () => {
       ['firing', placesOf(mail('ann@b.c'))],
       ['resolved', undefined],
     ]);
+  });
+});
+
+describe('a problem counts as waiting for a broken receiver', () => {
+  const settingsOf = (paths: Record<string, string>, ...routed: string[]): NotifySettings => ({
+    receivers: ['ops', 'team'].map((name) => hook(name, paths[name])),
+    routes: [{ receiver: routed }],
+  });
+  const missed = (run: Scenario) => missedBy(run.fsm.fsm.state, 'team', ['team'], run.fsm.clusterMs).length;
+
+  test.each([
+    ['not if another one has got it', settingsOf({}, 'team'), 0],
+    ['not if that one gets it at its new destination', settingsOf({ ops: 'new' }, 'ops', 'team'), 0],
+    ['if that one has a new destination and no route', settingsOf({ ops: 'new' }, 'team'), 1],
+  ])('%s', (_, settings, count) => {
+    const run = started(settingsOf({}, 'ops', 'team'));
+    run.answer = ({ receiver }) => (receiver === 'team' ? unreachable() : delivered());
+    run.disk('critical', 10);
+    run.restart(settings);
+    run.seconds(1);
+    expect(missed(run)).toBe(0);
+    run.seconds(20);
+    expect(missed(run)).toBe(count);
+  });
+
+  test('not if it went to its former destination, and is not due at the new one', () => {
+    const run = started(settingsOf({}, 'team'));
+    run.disk('critical', 10);
+    run.write({ kind: 'notify.acknowledge', incident: '', node: 'web', check: 'disk', by: 'ann' });
+    run.seconds(10);
+    run.answer = unreachable;
+    run.restart(settingsOf({ team: 'new' }, 'team'));
+    run.seconds(20);
+    expect(missed(run)).toBe(0);
   });
 });
 
