@@ -65,6 +65,45 @@ test.each<[string, Partial<History>, Record<string, string>]>([
   ],
   ['a chat moves to another destination', { actions: [moves('shop', 1_500)] }, { shop: 'firing resolved' }],
   [
+    'a chat moves again at the moment at which its new destination gets the problem',
+    { actions: [moves('shop', 1_500), moves('shop', 1_503)] },
+    { shop: 'firing resolved' },
+  ],
+  [
+    'the only chat that knows of a problem hands over the duty and moves, and the other one is broken',
+    {
+      actions: [
+        { atS: 900, what: 'the duty is handed over', to: 'relief' },
+        { atS: 1_100, what: 'the duty is handed over', to: 'ops' },
+        moves('relief', 1_300),
+      ],
+      teams: { ofShop: [blog], refusals: [{ receiver: 'shop', fromS: 990, toS: 3_000 }] },
+      programs: [{ name: 'subscriber', delayS: 0 }],
+    },
+    { ops: 'resolved' },
+  ],
+  [
+    'a chat that reads no names moves while two others are broken, and these recover one after the other',
+    {
+      actions: [moves('relief', 1_500)],
+      failures: [router, blog].map((each, n) => ({
+        thing: each,
+        how: 'fails',
+        fromS: 1_200 - 200 * n,
+        toS: 2_200,
+      })),
+      teams: {
+        ofShop: [blog],
+        refusals: [
+          { receiver: 'shop', fromS: 990, toS: 1_800 },
+          { receiver: 'ops', fromS: 990, toS: 3_000 },
+        ],
+      },
+      programs: [{ name: 'subscriber', delayS: 0 }],
+    },
+    {},
+  ],
+  [
     'the address of a chat that rejects messages is corrected',
     {
       actions: [moves('shop', 1_500)],
