@@ -122,6 +122,10 @@ const bundles = await Promise.all([
     define: { 'import.meta.url': '__filename' },
   }),
 ]);
+const outputs = bundles.flatMap(({ metafile }) => Object.values(metafile.outputs));
+// With these 400 KB, each command that reads a definition would start much later.
+if (outputs.some(({ inputs }) => inputs['node_modules/zod/v4/locales/de.js']?.bytesInOutput > 0))
+  throw new Error("a bundle has all languages of zod: import from 'zod/v4/core' instead of using `z.core`");
 // esbuild keeps the mode of the file that the compiler has written.
 await chmod('dist/agent/cli/main.js', 0o755);
 await import('../api/http/openapi/write-document.ts');

@@ -1,10 +1,11 @@
 /** A schema for objects that use a few of many keys, as a check uses 5 of over 100. */
 import * as z from 'zod';
+import { $constructor } from 'zod/v4/core';
 
 // TypeScript calls an assertion such as `init` only through a name with a declared type.
 const ZodObject: z.core.$constructor<z.ZodObject> = z.ZodObject;
 
-const SparseObject = z.core.$constructor<z.ZodObject>('SparseObject', (schema, definition) => {
+const SparseObject = $constructor<z.ZodObject>('SparseObject', (schema, definition) => {
   ZodObject.init(schema, definition);
   const parseAllKeys = schema._zod.parse;
   const positions = z.util.cached(() => new Map(Object.keys(schema.shape).map((key, at) => [key, at])));
