@@ -44,7 +44,11 @@ export function entriesOf(value: unknown): Array<[key: string, value: unknown]> 
 
 /** Finds the key `name` in any spelling. */
 export function entryOf(value: unknown, name: string): [key: string, value: unknown] {
-  return entriesOf(value).find(([key]) => folded(key) === folded(name)) ?? [name, undefined];
+  const wanted = folded(name);
+  if (isRecord(value))
+    for (const key of Object.keys(value))
+      if (value[key] !== null && (key === name || folded(key) === wanted)) return [key, value[key]];
+  return [name, undefined];
 }
 
 /** Returns the checks of a target as they were written, and the spelling of their key. */

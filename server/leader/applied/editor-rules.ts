@@ -22,7 +22,7 @@ import type { AppliedRow, EditorMarks } from '../../state/fsm/applied/state.ts';
 import { parsedOrNull, parseUnlessStored, restricted, withExemptionOf } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { checksOf, classOf, entriesOf, entryOf } from './editor-keys.ts';
-import { hostToAdd } from './local-targets.ts';
+import { hostAddedBefore, hostToAdd, withHost } from './local-targets.ts';
 import { needsOf } from './obstacles.ts';
 import {
   hasSameRequests,
@@ -72,6 +72,15 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   const isFleetCheck = kind === 'fleet_checks';
   const name = (isFleetCheck ? entryOf(given, 'id')[1] : undefined) ?? entryOf(given, 'name')[1];
   const row = typeof name === 'string' ? state.applied[kind].get(name) : undefined;
+  const parseWithHost = (addedHost: string): ParsedDefinition<Submitted<Kind>> => {
+    const local = withHost(given, addedHost);
+    const result = parseSubmitted(state, kind, local, editor, isForPage, undefined, timezone, isReview);
+    // The warning about that host would fail each review of an unchanged file.
+    if (!result.ok || (isReview && result.definition.isUnchanged)) return result;
+    return { ...result, definition: { ...result.definition, addedHost } };
+  };
+  const formerHost = kind === 'targets' && hostAddedBefore(row, given);
+  if (formerHost) return parseWithHost(formerHost);
   const stored = valueIn(row);
   const { value: written, errors } = keepSecrets(given, stored, editor !== null, isFleetCheck, isReview);
   if (errors.length > 0) return { ok: false, errors };
@@ -88,21 +97,17 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   if (!toStore.ok) return toStore;
   const { definition } = toStore;
   const addedHost = kind === 'targets' && hostToAdd(state, definition as Target, value, through);
-  if (addedHost) {
-    const local = { ...(given as object), [entryOf(given, 'from')[0]]: { select: { node: addedHost } } };
-    const result = parseSubmitted(state, kind, local, editor, isForPage, undefined, timezone, isReview);
-    // The warning about that host would fail each review of an unchanged file.
-    if (!result.ok || (isReview && result.definition.isUnchanged)) return result;
-    return { ...result, definition: { ...result.definition, addedHost } };
-  }
+  if (addedHost) return parseWithHost(addedHost);
   const before = state.applied[kind].get(definition.name);
   // A secret that an editor writes out always counts as new. Otherwise the answer would confirm a guess.
   const isComparable = before !== undefined && (editor === null || !hasVisibleSecret(given));
   const compared = (each: unknown) => (isReview && each ? hideSecrets(each, false) : each);
+  const source = JSON.stringify(value);
+  const isAsStored = before === row && source === row?.source;
   const isUnchanged =
     isComparable &&
     (before.isFromPage === true) === isForPage &&
-    isDeepStrictEqual(compared(before === row ? stored : valueIn(before)), compared(value));
+    (isAsStored || isDeepStrictEqual(compared(before === row ? stored : valueIn(before)), compared(value)));
   if (editor !== null && !isUnchanged) {
     const refused = findForbidden(value, definition);
     const reason = before && whyProtected(before, 'address' in definition ? definition.address : '');
@@ -116,7 +121,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
   if (refusals.length > 0) return { ok: false, errors: refusals };
   // The restriction follows whoever chose the requests, so it stays when an operator applies an export.
   const isRestricted =
-    isComparable && hasSameRequests(compared(stored), compared(value))
+    isComparable && (isAsStored || hasSameRequests(compared(stored), compared(value)))
       ? before.isRestricted
       : editor !== null;
   const creator = editor && (before === undefined ? editor : before.creator);
@@ -128,7 +133,7 @@ export function parseSubmitted<Kind extends DefinitionKind>(
     warnings,
     definition: {
       definition: before && isUnchanged ? withExemptionOf(before, marked) : marked,
-      source: JSON.stringify(value),
+      source,
       before,
       isUnchanged,
       isForPage,

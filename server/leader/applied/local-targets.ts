@@ -5,6 +5,7 @@
 import type { Target } from '../../../proto/schema/definitions/applied.ts';
 import { ownAddressOf } from '../../../proto/schema/definitions/own-address.ts';
 import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
+import type { AppliedRow } from '../../state/fsm/applied/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { entryOf } from './editor-keys.ts';
 
@@ -25,6 +26,21 @@ export function hostToAdd(
   // The stored target names no host, and nobody knows which one was meant.
   if (!hasFrom(JSON.parse(row.source))) return undefined;
   return onlyHostOf(before) ?? through;
+}
+
+/**
+ * Returns the host of the stored target if `value` is the same target without its `from`. That is what
+ * `hostToAdd` would return, but `value` need not be parsed for it.
+ */
+export function hostAddedBefore(row: AppliedRow | undefined, value: unknown): string | undefined {
+  const before = row && !hasFrom(value) ? parsedOrNull('targets', row) : null;
+  const host = before ? onlyHostOf(before) : undefined;
+  if (host === undefined || JSON.stringify(withHost(value, host)) !== row!.source) return undefined;
+  return ownAddressOf(before!) === undefined ? undefined : host;
+}
+
+export function withHost(value: unknown, host: string): object {
+  return { ...(value as object), [entryOf(value, 'from')[0]]: { select: { node: host } } };
 }
 
 function hasFrom(value: unknown): boolean {

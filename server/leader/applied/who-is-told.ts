@@ -2,6 +2,7 @@
  * Checks the `receivers` of definitions, and finds what a change of definitions or rules leaves without
  * notifications. `rollcall apply` and the web page both ask here.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Work } from '../../../proto/runtime/slices/scheduler.ts';
 import { isReservedCheckId } from '../../../proto/schema/built-in-checks.ts';
 import type { Dependency } from '../../../proto/schema/check-labels.ts';
@@ -12,6 +13,7 @@ import {
   defaultReceivers,
   receiversIn,
   restReceivers,
+  takesAll,
   writtenRoutes,
 } from '../../../proto/schema/notify/routes.ts';
 import type { Subject } from '../../notify/decide/routing/route-match.ts';
@@ -136,6 +138,9 @@ export function parentsOf(state: Readonly<State>, subjects: readonly Subject[]):
 
 /** Returns the hosts whose failure reaches nobody. */
 export function* unroutedHosts(state: Readonly<State>, { routes }: Rules): Work<string[]> {
+  // Most rules leave nothing over, and then no check of any host needs to be looked at.
+  const sending = routes.filter(({ receivers }) => receivers.length > 0);
+  if (takesAll(sending, 'critical')) return [];
   const names: string[] = [];
   for (const { name, appliedAs, state: life } of state.catalog.nodes()) {
     if (life === 'left' || appliedAs === 'targets' || appliedAs === 'cron_jobs') continue;
@@ -191,8 +196,9 @@ export function* findLosses(
     (told.some(({ check }) => isWhole || missed.includes(check)) ? definitions : others).push(...names);
     if (old === undefined) added.push(...names);
   }
-  const hostsBefore = new Set(after === before ? [] : yield* unroutedHosts(state, before));
   const hostsAfter = after === before ? [] : yield* unroutedHosts(state, after);
+  const needsNoSearch = hostsAfter.length === 0 || isDeepStrictEqual(before.routes, after.routes);
+  const hostsBefore = new Set(needsNoSearch ? hostsAfter : yield* unroutedHosts(state, before));
   const usedBefore = usedReceivers(before, stored.values());
   const used = usedReceivers(
     after,

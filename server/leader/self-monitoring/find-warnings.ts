@@ -94,8 +94,11 @@ function deliveryWarning(
   name: string,
   all: readonly ReceiverConfig[],
 ): WarningDraft | null {
-  const { isOpen, ...draft } = draftOf(leader, 'delivery', name, leader.id);
   const health = delivery.health.get(name);
+  const isFailing = health !== undefined && health.sinceMs !== null;
+  // A draft reads the rules of all receivers, so none is made for each of the hundreds that work.
+  if (!isFailing && !findOpenWarning(leader.state(), { kind: 'delivery', subject: name })) return null;
+  const { isOpen, ...draft } = draftOf(leader, 'delivery', name, leader.id);
   if (health === undefined) {
     // This leader has not tried to send to the receiver yet, so it cannot tell whether the receiver works
     // again. Keep an open warning as long as an attempt is still to come. That attempt may be a queued

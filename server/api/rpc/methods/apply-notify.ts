@@ -151,8 +151,9 @@ export async function prepareNotify(
   const access = caller.access();
   function* steps() {
     const now = { clusterMs: consensus.raftNode.clusterMs, wallMs: clock.wallMs() };
+    const mayReroute = others.changed.length > 0 || !isDeepStrictEqual(before.routes, after.routes);
     const open = yield* filterSliced(
-      yield* listOpenProblemsInSteps(state, now),
+      mayReroute ? yield* listOpenProblemsInSteps(state, now) : [],
       ({ ended, node, service, serviceName }) =>
         ended === null &&
         (node === '' || access.allows('node:read', node)) &&

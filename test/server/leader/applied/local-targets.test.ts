@@ -50,6 +50,13 @@ test('a written from wins, and another address needs no host', () => {
   expect(apply(target(local), 'two').from).toEqual(on('two'));
 });
 
+test('a target with another address loses a from that is no longer written', () => {
+  const { apply } = cluster();
+  const remote = { http: 'https://example.com/' };
+  apply(target(remote, { from: on('one') }), 'one');
+  expect(apply(target(remote), 'one')).toMatchObject({ isChanged: true, from: undefined });
+});
+
 test('a target of release 1.3 keeps its agents, also when it is changed', () => {
   const { apply } = cluster();
   apply(target(local));
