@@ -6,6 +6,7 @@ import type { RecheckResult } from '../proto/schema/rpc/agents.ts';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from './concurrency-limiter.ts';
 import type { ChangeCause, CheckView, RunReport } from './reports.ts';
 import { fingerprintOf, type SavedCheck } from './saved-check.ts';
+import { firstRunMsDefault } from './schedule.ts';
 import { type OutputLimits, ScheduledCheck, type ScheduledCheckHost } from './scheduled-check.ts';
 import { SharedTimers } from './shared-timers.ts';
 import type { ResultStatus } from './status-machine.ts';
@@ -20,6 +21,12 @@ export const defaultConcurrencyLimits: ConcurrencyLimits = { process: 50, ping: 
 
 /** Consul's default for `check_output_max_size`. */
 export const defaultOutputBytesMax = 4_096;
+
+/**
+ * Number of checks whose first runs share the same two seconds. Thousands at once would keep a starting agent
+ * from answering, and could overload what they check.
+ */
+const firstRunsMax = 500;
 
 export interface CheckRunnerOptions
   extends Pick<
@@ -44,6 +51,8 @@ export class CheckRunner {
   readonly #stopping = new Set<Promise<void>>();
   #outputLimits: OutputLimits;
   #hasRebooted = false;
+  /** The number of first runs that `spreadFirstRuns` has scheduled so far. Null outside of it. */
+  #firstRuns: number | null = null;
   #stopped = false;
 
   constructor({ onRun = () => {}, ...options }: CheckRunnerOptions) {
@@ -86,8 +95,11 @@ export class CheckRunner {
   put(definition: CheckDefinition, firstDelayMs?: number): 'added' | 'replaced' | 'unchanged' {
     const { id } = definition;
     const before = this.#checks.get(id);
-    if (before?.fingerprint === fingerprintOf(definition)) return 'unchanged';
-    const check = new ScheduledCheck(this.#host, definition, this.#isExternal(definition), firstDelayMs);
+    if (before !== undefined && before.fingerprint === fingerprintOf(definition)) return 'unchanged';
+    const isExternal = this.#isExternal(definition);
+    if (this.#firstRuns !== null && !isExternal && definition.cron === null)
+      firstDelayMs ??= Math.floor(this.#firstRuns++ / firstRunsMax) * firstRunMsDefault;
+    const check = new ScheduledCheck(this.#host, definition, isExternal, firstDelayMs);
     const saved = before?.save() ?? this.#saved.get(id);
     if (saved !== undefined) check.restore(saved, !before, !before && this.#hasRebooted);
     this.#saved.delete(id);
@@ -99,6 +111,16 @@ export class CheckRunner {
     if (before === undefined) start();
     else this.#stop(before, start);
     return before === undefined ? 'added' : 'replaced';
+  }
+
+  /** Runs `work`, and postpones the first runs of the checks that it adds beyond `firstRunsMax`. */
+  spreadFirstRuns<Result>(work: () => Result): Result {
+    this.#firstRuns = 0;
+    try {
+      return work();
+    } finally {
+      this.#firstRuns = null;
+    }
   }
 
   /** Removes a check. Returns false if there is no such check. */

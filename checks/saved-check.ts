@@ -1,5 +1,5 @@
 /** State of a check as it is written to disk and read again after a restart. */
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { CheckState, Now } from './status-machine.ts';
 import type { SavedTtl } from './ttl-deadline.ts';
@@ -44,12 +44,12 @@ export function recordOf(state: CheckState, nowMs: number): CheckRecord {
  * would become stale without the time of its last result.
  */
 export function lastingPartOf(checks: readonly SavedCheck[], hasCron: (id: string) => boolean): string {
-  const hash = createHash('sha256');
+  const sum = createHash('sha256');
   for (const { output, resultCause, resultWallMs, statusForMs, successes, failures, ...lasting } of checks) {
     const counts = lasting.result !== lasting.status && [successes, failures];
-    hash.update(JSON.stringify([lasting, counts, hasCron(lasting.id) && resultWallMs]));
+    sum.update(JSON.stringify([lasting, counts, hasCron(lasting.id) && resultWallMs]));
   }
-  return hash.digest('hex');
+  return sum.digest('hex');
 }
 
 /**
@@ -75,5 +75,5 @@ export function restoreState(
  * definitions may contain secrets.
  */
 export function fingerprintOf(definition: CheckDefinition): string {
-  return createHash('sha256').update(JSON.stringify(definition)).digest('hex');
+  return hash('sha256', JSON.stringify(definition));
 }

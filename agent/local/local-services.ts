@@ -98,7 +98,7 @@ export class LocalServices {
    * changes, including those of services and checks that API clients registered.
    */
   apply(settings: LocalSettings): readonly DefinitionChange[] {
-    return this.running.batch(() => this.#apply(settings));
+    return this.running.batch(() => this.runner.spreadFirstRuns(() => this.#apply(settings)));
   }
 
   #apply(settings: LocalSettings): readonly DefinitionChange[] {
@@ -117,8 +117,13 @@ export class LocalServices {
       else this.#removeCheck(id);
     }
     this.#reportReplacedChecks([...own, ...settings.services.flatMap(({ checks }) => checks)]);
-    for (const service of settings.services) this.#putService(service, 'file');
-    for (const check of own) this.#putCheck(check, 'file');
+    // Unchanged files give the same objects. The API replaces or removes the object of whatever it changes.
+    const isRegistered = (check: CheckDefinition) => registrations.check(check.id) === check;
+    for (const service of settings.services) {
+      const isAsLoaded = registrations.service(service.id) === service && service.checks.every(isRegistered);
+      if (!isAsLoaded) this.#putService(service, 'file');
+    }
+    for (const check of own) if (!isRegistered(check)) this.#putCheck(check, 'file');
     this.shared.update({ hasNewDefaults: true });
     this.running.programs.update();
     return diffDefinitions(before, this.#registered());

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { LocalSettings } from '../../../agent/local/local-services.ts';
 import { parseServiceDefinition, type ServiceDefinition } from '../../../proto/schema/definitions.ts';
 import { define, every10s } from '../../checks/fakes.ts';
@@ -88,6 +88,36 @@ test('a reload reports checks that it restores, and those of API clients that it
     { item: 'check', id: 'job', change: 'changed' },
     { item: 'check', id: 'door', change: 'added' },
   ]);
+});
+
+test('a reload of the same files touches only the services and checks that API clients have changed', () => {
+  const { local, state } = localHost();
+  const services = ['shop', 'cart', 'mail', 'wiki'].map((name) => service({ name, check: { ttl: '1m' } }));
+  const settings = files({ services, checks: [every10s()] });
+  local.start(settings);
+  local.deregisterCheck('service:shop');
+  local.deregisterService('cart');
+  local.registerService(service({ name: 'mail', port: 25 }), { replaceChecks: false });
+  const put = vi.spyOn(local.running, 'put');
+  local.apply(settings);
+  expect(put.mock.calls.map(([{ id }]) => id)).toEqual(['service:shop', 'service:cart', 'service:mail']);
+  expect(state.service('mail')?.port).toBe(0);
+  expect(local.checks()).toHaveLength(5);
+});
+
+test('500 checks of the files have their first run in each two seconds, but each within its interval', async () => {
+  const { local, kinds, clock } = localHost();
+  const many = (keys: object, name: string, length: number) =>
+    Array.from({ length }, (_, at) => define({ id: `${name}-${at}`, ...keys }));
+  const hourly = many({ tcp: 'db:1', interval: '1h' }, 'db', 1_400);
+  const checks = [...many({ ttl: '1h' }, 'job', 600), ...hourly, every10s({ interval: '2s' })];
+  local.start(files({ checks }));
+  local.registerCheck(every10s({ id: 'of-api' }));
+  const started = () => hourly.filter(({ id }) => kinds.startsOf(id).length > 0).length;
+  await clock.settleFor(1_999.99);
+  expect([started(), kinds.startsOf('web').length, kinds.startsOf('of-api').length]).toEqual([500, 1, 1]);
+  await clock.settleFor(4_000);
+  expect(started()).toBe(1_400);
 });
 
 test('API clients can only update TTL checks', () => {
