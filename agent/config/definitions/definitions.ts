@@ -137,7 +137,7 @@ function readList<Definition>(
 
 /** In files, a check without a name uses its id as the name, as in Consul. */
 function named(check: SourceNode): SourceNode {
-  if (check.kind !== 'map') return check;
+  if (check.kind !== 'map' || check.entries.has('name')) return check;
   const find = (wanted: readonly string[]) =>
     [...check.entries].find(([key]) => wanted.includes(key.toLowerCase().replaceAll('_', '')))?.[1];
   const id = find(['id', 'checkid']);

@@ -23,6 +23,7 @@ export function reportDependencies(
   complete: boolean,
   problems: Problems,
 ): void {
+  if (checks.every(({ definition }) => definition.dependsOn === undefined)) return;
   const ids = new Set(checks.map(({ definition }) => definition.id));
   for (const { definition, tree, path } of checks) {
     for (const { node, check } of definition.dependsOn ?? []) {
@@ -56,7 +57,7 @@ export type PlacedAppliedDefinition = Placed<FleetCheck | Target | CronJob>;
  */
 export function reportAppliedCycle(all: readonly PlacedAppliedDefinition[], problems: Problems): void {
   const entries = all.map(({ definition }) => appliedDependencies(definition));
-  const circle = findCircle(new Map(entries));
+  const circle = findCircle(new Map(entries.filter(([, dependencies]) => dependencies.length > 0)));
   const first = all[entries.findIndex(([key]) => key === circle[0])];
   if (first === undefined) return;
   const trail = [...circle, circle[0]].join(' → ');

@@ -29,6 +29,7 @@ export function withoutScriptKeys(file: SourceObject, problems: Problems): Sourc
     if (node.kind === 'list') {
       return mapItems(node, (item, index) => convert(item, pathInFile(item, [...path, index]), isCheck));
     }
+    if (isCheck && !node.entries.keys().some((key) => /^script$/i.test(key))) return node;
     const find = (name: string) => [...node.entries].find(([key]) => key.toLowerCase() === name)?.[1].value;
     const entries = [...node.entries].map(([key, entry]) => {
       const inner = [...path, key];

@@ -30,7 +30,9 @@ function holdsChecks(key: string): boolean {
 }
 
 function unreadableIn(check: SourceNode) {
-  return scalarsIn(check).flatMap(({ unreadable = [] }) => unreadable);
+  return scalarsIn(check, ({ unreadable }) => unreadable !== undefined).flatMap(
+    ({ unreadable }) => unreadable!,
+  );
 }
 
 /**

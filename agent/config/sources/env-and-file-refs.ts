@@ -48,7 +48,7 @@ export async function resolveRefs(
   return map(entries, tree.at);
 
   async function fill(located: SourceNode, path: Path): Promise<SourceNode> {
-    if (!scalarsIn(located).some(({ value }) => String(value).includes('${'))) return located;
+    if (scalarsIn(located, ({ value }) => String(value).includes('${')).length === 0) return located;
     if (located.kind === 'scalar') return fillText(String(located.value), located, path);
     if (located.kind === 'list') {
       const items: SourceNode[] = [];
@@ -129,5 +129,5 @@ export function hasUnresolvedRef(located: SourceNode | undefined): boolean {
  * hidden in output.
  */
 export function collectSecrets(located: SourceNode): readonly string[] {
-  return scalarsIn(located).flatMap(({ secrets = [] }) => secrets);
+  return scalarsIn(located, ({ secrets }) => secrets !== undefined).flatMap(({ secrets }) => secrets!);
 }

@@ -5,6 +5,7 @@
 import { definitionKinds } from '../../../proto/schema/constants.ts';
 import { suggest } from '../../../proto/wording/suggest.ts';
 import { explainUnknownKey } from '../../../proto/wording/unknown-key.ts';
+import { withoutCommentLines } from './comment-lines.ts';
 import type { SourceObject } from './source-tree.ts';
 
 /** Keys that occur in a check definition but not in a service definition. */
@@ -55,7 +56,7 @@ export function describeForeignFile(file: SourceObject, known: ReadonlySet<strin
  * manifests contain such words too (`ports`), so in a manifest only words at the start of a line count.
  */
 export function isForeignText(text: string, known: ReadonlySet<string>): boolean {
-  const lower = text.toLowerCase().replace(/^[ \t]*(#|\/\/).*/gm, '');
+  const lower = withoutCommentLines(text).toLowerCase();
   const [, firstKey] = /^\W*(\w+)"?[ \t]*(?:[:={]|"\w)/.exec(lower) ?? [];
   const isManifest = /^apiVersion:/m.test(text) && /^kind:/m.test(text);
   if (!isManifest && (firstKey === undefined || suggest(firstKey, known) !== undefined)) return false;

@@ -4,7 +4,7 @@
  * plain text.
  */
 import type { Problems } from '../problems.ts';
-import { type Path, pathInFile, type SourceNode } from './source-tree.ts';
+import { type Path, pathInFile, type SourceNode, scalarsIn } from './source-tree.ts';
 
 /**
  * Keys whose values are free text or are given to a shell, and `templates`, where `${NAME}` is a parameter.
@@ -20,7 +20,8 @@ const bareVariable = /^\$[A-Z][A-Z\d_]*$/;
 
 /** Adds a warning for each value in a parsed file that has such a variable. */
 export function reportForeignVariables(file: SourceNode, problems: Problems): void {
-  visit(file, [], false);
+  // The paths are needed only for a warning, and most files have no dollar sign.
+  if (scalarsIn(file, ({ value }) => String(value).includes('$')).length > 0) visit(file, [], false);
 
   function visit(node: SourceNode, path: Path, isForShell: boolean): void {
     if (node.kind === 'map') {

@@ -15,7 +15,7 @@ import {
   type SourceObject,
   scalar,
 } from './source-tree.ts';
-import { requireWithinLimits, Unreadable } from './tree-limits.ts';
+import { requireFewEntries, requireWithinLimits, Unreadable } from './tree-limits.ts';
 
 /**
  * Keys whose value is always a list. A block under such a key becomes a list item, even if it is the only
@@ -68,6 +68,7 @@ class HclParser {
       const key = this.#key(end);
       const inner = [...path, key];
       this.#add(entries, inner, { keyAt, value: this.#entryValue(inner) });
+      requireFewEntries(keyAt, entries.size);
       if (this.#next() === ',') this.#position++;
     }
     this.#position += end.length;
@@ -111,6 +112,7 @@ class HclParser {
       // The list is still the parser's own. A copy for each of many blocks would take quadratic time.
       const items = itemsOf(first.value) as SourceNode[];
       for (const item of itemsOf(value)) items.push(item);
+      requireFewEntries(keyAt, items.length);
       entries.set(key, { ...first, value: list(items, first.value.at) });
     } else {
       this.#problems.error(keyAt, path, `duplicate key, set before in line ${first.keyAt.line}`);
@@ -142,6 +144,7 @@ class HclParser {
     this.#position++;
     while (this.#next() !== ']') {
       items.push(this.#value([...path, items.length]));
+      requireFewEntries(items.at(-1)!.at, items.length);
       if (this.#next() === ',') this.#position++;
       else if (this.#next() !== ']') this.#fail('expected a comma or ]');
     }

@@ -2,7 +2,7 @@
 import { printParseErrorCode, visit } from 'jsonc-parser';
 import type { Problems } from '../problems.ts';
 import { type Place, type SourceEntry, type SourceNode, scalar } from './source-tree.ts';
-import { reportDuplicate, requireWithinLimits, Unreadable } from './tree-limits.ts';
+import { reportDuplicate, requireFewEntries, requireWithinLimits, Unreadable } from './tree-limits.ts';
 
 const messages: Readonly<Record<string, string>> = {
   InvalidNumberFormat: 'invalid number',
@@ -36,6 +36,7 @@ export function parseJson(
     requireWithinLimits(value.at, count++, open.length - 1);
     if (Array.isArray(parent)) parent.push(value);
     else if (!parent.has(key)) parent.set(key, { keyAt, value });
+    requireFewEntries(value.at, Array.isArray(parent) ? parent.length : parent.size);
   };
   const close = () => void open.pop();
   visit(

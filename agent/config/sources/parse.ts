@@ -3,6 +3,7 @@ import {
   type Alias,
   type Document,
   isAlias,
+  isCollection,
   isMap,
   isScalar,
   isSeq,
@@ -25,7 +26,13 @@ import {
   type SourceObject,
   scalar,
 } from './source-tree.ts';
-import { reportDuplicate, requireWithinLimits, Unreadable } from './tree-limits.ts';
+import {
+  reportDuplicate,
+  requireFewEntries,
+  requireFewLines,
+  requireWithinLimits,
+  Unreadable,
+} from './tree-limits.ts';
 import { keepSentBytes } from './yaml-bytes.ts';
 import { readYaml } from './yaml-document.ts';
 import { reportYamlMistakes } from './yaml-mistakes.ts';
@@ -69,6 +76,7 @@ function parseAny(top: Place, text: string, problems: Problems, keepSpelling: bo
   const { file } = top;
   if (file.endsWith('.json') || (file.endsWith('.hcl') && text.trimStart().startsWith('{')))
     return parseJson(file, text, problems, keepSpelling);
+  requireFewLines(top, text);
   if (file.endsWith('.hcl') || looksLikeHcl(text)) {
     if (!/\.ya?ml$/.test(file)) return parseHcl(file, text, problems);
     throw new Unreadable(top, 'this is HCL, not YAML: give the file the extension .hcl');
@@ -182,6 +190,7 @@ class Walk {
       }
       return this.located(target, path, depth + 1);
     }
+    if (isCollection(node)) requireFewEntries(at, node.items.length);
     if (isSeq(node)) {
       return list(
         node.items.map((item, index) => this.located(item, [...path, index], depth + 1)),

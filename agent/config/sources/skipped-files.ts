@@ -6,6 +6,7 @@ import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Problems } from '../problems.ts';
 import { type ConfigFile, configExtensions, isConfigName, isFolder } from './files.ts';
+import { withoutCommentLines } from './comment-lines.ts';
 import { placeOfSource } from './source-tree.ts';
 
 /**
@@ -38,8 +39,11 @@ export async function reportSkippedFiles(
   problems: Problems,
 ): Promise<void> {
   const named = paths.map((path) => resolve(path));
-  const settings = textWithoutComments(files);
-  const isUsed = (path: string) => named.includes(resolve(path)) || settings.includes(resolve(path));
+  let settings: string | undefined;
+  const isUsed = (path: string) => {
+    settings ??= textWithoutComments(files);
+    return named.includes(resolve(path)) || settings.includes(resolve(path));
+  };
 
   async function hasUnreadConfiguration(folder: string, depth: number): Promise<boolean> {
     if (named.includes(resolve(folder))) return false;
@@ -94,7 +98,7 @@ export async function reportSkippedFiles(
  * certificate or a check's script, and needs no warning.
  */
 export function textWithoutComments(files: readonly ConfigFile[]): string {
-  return files.map(({ text }) => text.replaceAll(/^\s*(#|\/\/).*/gm, '')).join('\n');
+  return files.map(({ text }) => withoutCommentLines(text)).join('\n');
 }
 
 /**

@@ -69,31 +69,42 @@ export function map(entries: Iterable<readonly [string, SourceEntry]>, at: Place
   return { kind: 'map', at, entries: new Map(entries) };
 }
 
-/** Returns a copy of the list in which `change` has replaced each item. */
-export function mapItems(node: SourceList, change: (item: SourceNode, index: number) => SourceNode) {
-  return list(node.items.map(change), node.at);
-}
-
 /**
- * Returns a copy of the map in which `change` has replaced each value. A key is left out if `change` returns
- * null.
+ * Returns the list in which `change` has replaced each item. Like `mapValues`, it returns the node itself if
+ * nothing has changed, because most steps of loading change little of a large file.
  */
-export function mapValues(node: SourceObject, change: (value: SourceNode, key: string) => SourceNode | null) {
-  const entries = new Map<string, SourceEntry>();
-  for (const [key, { keyAt, value: before }] of node.entries) {
-    const value = change(before, key);
-    if (value !== null) entries.set(key, { keyAt, value });
-  }
-  return { kind: 'map', at: node.at, entries } satisfies SourceObject;
+export function mapItems(
+  node: SourceList,
+  change: (item: SourceNode, index: number) => SourceNode,
+): SourceList {
+  const items = node.items.map(change);
+  return items.every((item, index) => item === node.items[index]) ? node : list(items, node.at);
 }
 
-/** Returns all scalars in a tree, at any depth. */
-export function scalarsIn(root: SourceNode): SourceScalar[] {
+/** Returns the map in which `change` has replaced each value. A key is left out if `change` returns null. */
+export function mapValues(
+  node: SourceObject,
+  change: (value: SourceNode, key: string) => SourceNode | null,
+): SourceObject {
+  let entries: Map<string, SourceEntry> | undefined;
+  node.entries.forEach(({ keyAt, value: before }, key) => {
+    const value = change(before, key);
+    if (value === before) return;
+    entries ??= new Map(node.entries);
+    if (value === null) entries.delete(key);
+    else entries.set(key, { keyAt, value });
+  });
+  return entries === undefined ? node : { kind: 'map', at: node.at, entries };
+}
+
+/** Returns the scalars in a tree, at any depth, for which `isWanted` returns true. Default: all. */
+export function scalarsIn(root: SourceNode, isWanted?: (node: SourceScalar) => boolean): SourceScalar[] {
   const found: SourceScalar[] = [];
+  const addEntry = ({ value }: SourceEntry) => add(value);
   const add = (node: SourceNode): void => {
-    if (node.kind === 'scalar') found.push(node);
-    else if (node.kind === 'list') node.items.forEach(add);
-    else for (const { value } of node.entries.values()) add(value);
+    if (node.kind === 'list') node.items.forEach(add);
+    else if (node.kind === 'map') node.entries.forEach(addEntry);
+    else if (isWanted?.(node) ?? true) found.push(node);
   };
   add(root);
   return found;

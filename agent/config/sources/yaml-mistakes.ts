@@ -17,6 +17,7 @@ export function reportYamlMistakes(
   placeAt: (position: number) => Place,
   problems: Problems,
 ): void {
+  if (!/!|script|args/.test(text)) return;
   const placeOf = (node: Node) => placeAt(node.range![0]);
   visit(document, {
     Scalar(_, node) {
