@@ -430,7 +430,14 @@ class Judge {
     const { receiver, name, kind, title } = told;
     // A server that is killed may really be down for a moment.
     if (/^s\d\//.test(name)) return;
-    if (!this.#isAtPresentDestination(told)) return;
+    if (!this.#isAtPresentDestination(told)) {
+      // A late message that was accepted just before the change is not sent again if its problem is over.
+      const about = thingOf(this.#things, name);
+      for (const [text, missed] of this.#missed)
+        if (missed.receiver === receiver && missed.roots.some(({ thing }) => thing === about))
+          this.#missed.delete(text);
+      return;
+    }
     const known = this.#last.get(receiver) ?? this.#last.set(receiver, new Map()).get(receiver)!;
     const isWarning = name.startsWith('receiver ');
     const before = isWarning ? this.#lastWarning(receiver, name) : known.get(name);
