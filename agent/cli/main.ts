@@ -12,12 +12,18 @@ if (process.platform === 'win32') {
   console.error(`rollcall needs Node.js 26 or newer, but ${process.execPath} is ${process.version}.`);
 } else {
   if (process.argv[2] === 'agent') process.on('SIGHUP', keepReload);
-  const loading = process.argv[2] === 'agent' ? import('./agent-main.ts') : import('./command-main.ts');
-  void loading.then(async ({ main }) => {
+  void loadMain(process.argv[2]).then(async ({ main }) => {
     // Set the exit code instead of calling `process.exit()`, which could cut off output that a slow pipe has
     // not read yet.
     process.exitCode = await main(process.argv.slice(2));
   });
+}
+
+function loadMain(command: string | undefined): Promise<{ main(argv: readonly string[]): Promise<number> }> {
+  if (command === 'agent') return import('./agent-main.ts');
+  return command === 'apply' || command === 'validate'
+    ? import('./files-main.ts')
+    : import('./command-main.ts');
 }
 
 /** SIGHUP would end an agent that is still starting. So the signal is repeated until the agent listens for it. */

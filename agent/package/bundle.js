@@ -1,9 +1,9 @@
 /**
  * The step of `npm run build` and `npm pack` after the compiler: writes the program to `dist/agent` as a
  * bundle, because Node.js takes about a millisecond to load a module. Code behind `import()` goes into
- * chunks, so a command or an agent loads only what it uses. The agent has its own chunks, which the many commands would
- * otherwise split into small ones. The gossip thread and the child process that
- * reads the configuration have one file each, which `agent/program-files.ts` names.
+ * chunks, so a command or an agent loads only what it uses. The agent has its own chunks, and so have `apply`
+ * and `validate`, because the many other commands would split them into hundreds. The gossip thread and the
+ * child process that reads the configuration have one file each, which `agent/program-files.ts` names.
  */
 import { chmod, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
@@ -66,7 +66,7 @@ const inChunks = { ...options, splitting: true, chunkNames: 'chunks/[name]-[hash
 const withoutImports = (pattern) => ({
   name: 'without-imports',
   setup: (build) =>
-    build.onResolve({ filter: /^\.\// }, ({ path }) =>
+    build.onResolve({ filter: /^\./ }, ({ path }) =>
       pattern.test(path) ? { path: path.replace(/ts$/, 'js'), external: true } : undefined,
     ),
 });
@@ -102,12 +102,17 @@ const bundles = await Promise.all([
       'programs/repair-attempt': 'agent/cli/repair/attempt-main.ts',
       'programs/self-setup': 'agent/cli/self-setup/child-main.ts',
     },
-    plugins: [withoutImports(/^\.\/agent-main\.ts$/)],
+    plugins: [withoutImports(/^\.\/(agent|files)-main\.ts$/)],
   }),
   build({
     ...inChunks,
     entryPoints: { 'cli/agent-main': 'agent/cli/agent-main.ts' },
     plugins: [withoutImports(/^\.\/commands\/(?!agent\.ts)/), fewChunks],
+  }),
+  build({
+    ...inChunks,
+    entryPoints: { 'cli/files-main': 'agent/cli/files-main.ts' },
+    plugins: [withoutImports(/^\.\/commands\/(?!(apply|validate)\.ts)|\/run-agent\.ts$/)],
   }),
   // As CommonJS, these programs need neither the time nor the memory for a loader of ES modules.
   build({
