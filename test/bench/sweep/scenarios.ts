@@ -87,7 +87,8 @@ const withChecks = (file: string, work: (trial: Trial) => Promise<Cost>) => asyn
   copyFileSync(join(server.home, file), join(server.home, 'config', file));
   try {
     await server.run(['reload']);
-    await pause(5_000);
+    // The first runs of the new checks are no part of what is measured.
+    await server.becomeIdle();
     return await work(trial);
   } finally {
     rmSync(join(server.home, 'config', file));
