@@ -304,7 +304,7 @@ export function buildCheck(
       ...(isAboutSilence && { isAboutSilence }),
     });
   }
-  found.warnings.push(...refusedZone(raw.timezone, place('timezone')));
+  if (raw.timezone !== undefined) found.warnings.push(...refusedZone(raw.timezone, place('timezone')));
   const failuresBeforeCritical = Math.max(1, raw.failures_before_critical ?? 1);
   const failuresBeforeWarning = Math.max(1, raw.failures_before_warning ?? failuresBeforeCritical);
   if (failuresBeforeWarning > failuresBeforeCritical) {

@@ -83,7 +83,7 @@ export const http = checkTypeSchema({
       /^(https?:\/\/(?:[^/?#@]*@)?)([^/?#@]*)/i,
       (_, start: string, host: string) => start + checkTarget(host),
     );
-    if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) refuse('http', whyNoHttpUrl(url));
+    if (!/^https?:$/.test(URL.parse(url)?.protocol ?? '')) refuse('http', whyNoHttpUrl(url));
     const method = (raw.method ?? '') === '' ? 'GET' : raw.method!;
     if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(method)) refuse('method', 'is not an HTTP method');
     const headers = Object.entries(raw.header ?? {}).flatMap(([name, values]) =>

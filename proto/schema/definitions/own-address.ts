@@ -53,7 +53,6 @@ export function endpointOf(spec: CheckSpec): Endpoint | null {
 
 /** The port is 0 if it is the default of the URL's scheme. */
 function endpointOfUrl(text: string): Endpoint | null {
-  if (!text.includes('://') || !URL.canParse(text)) return null;
-  const { hostname, port } = new URL(text);
-  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) };
+  const url = text.includes('://') ? URL.parse(text) : null;
+  return url && { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port) };
 }
