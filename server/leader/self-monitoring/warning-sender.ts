@@ -95,7 +95,7 @@ function isCovered(state: Readonly<State>, warning: ServerWarning, name: string,
   return state.serverWarnings.values().some((other) => {
     if (other.kind !== 'delivery' || other.offset === warning.offset) return false;
     const otherSent = other.receivers.find((each) => each.name === name)?.sent ?? 2;
-    if (isEnd) return otherSent < 2;
+    if (isEnd) return otherSent < 2 && (other.endedWallMs === null || other.offset > warning.offset);
     return otherSent === 1 && (sent === 0 || (other.endedWallMs === null && other.offset < warning.offset));
   });
 }
@@ -176,6 +176,9 @@ export class WarningSender {
     const { ungrouped, needsStart, places: present } = traitsOf(settings, receiver);
     const places = `${present}`;
     let pauseMs = 0;
+    // These wait until the end that stands for them has arrived. If the receiver may read names before
+    // that, it gets each of them.
+    const coveredEnds: number[] = [];
     for (const warning of [...state().serverWarnings.values()]) {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
       const isOpen = warning.endedWallMs === null;
@@ -213,13 +216,18 @@ export class WarningSender {
       }
       // People are not told that something is failing which is over by now.
       const number = isOpen ? 1 : isForPeople(settings) ? 2 : sent + 1;
+      // Without further attempts, a failing receiver would count as recovered.
+      const isProbe =
+        isOpen && sent === 0 && (warning.subject === name || this.#delivery.health.get(name)?.lastFailure);
       if (
         !isGeneral &&
         isForPeople(settings) &&
+        !isProbe &&
         (hasMoved ? isCoveredAt(state(), warning, told, places) : isCovered(state(), warning, name, sent))
       ) {
         if (hasMoved) told.set(warning.offset, { ...known, places });
-        if (number > sent)
+        if (!isOpen && sent === 1) coveredEnds.push(warning.offset);
+        else if (number > sent)
           await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });
         continue;
       }
@@ -250,8 +258,11 @@ export class WarningSender {
       } else if (result.kind === 'rejected' && !isLastTry) {
         pauseMs = rejectedRetryMs;
         told.set(warning.offset, { ...known, isEndRejected: !isOpen });
-      } else if (number > sent && !this.#signal.aborted)
-        await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });
+      } else if (number > sent && !this.#signal.aborted) {
+        const others = !isOpen && warning.kind === 'delivery' ? coveredEnds.splice(0) : [];
+        for (const offset of [...others, warning.offset])
+          await propose({ kind: 'warning.sent', offset, name, sent: number });
+      }
     }
     await sleep(clock, pauseMs, this.#signal);
   }

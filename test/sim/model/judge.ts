@@ -599,7 +599,7 @@ class Judge {
   }
 
   /** A delay is counted from the first failed attempt. */
-  #wrongDelay({ text, atS }: Told, refusal: Refusal): string | null {
+  #wrongDelay({ receiver, text, atS }: Told, refusal: Refusal): string | null {
     const stated = /could not reach \S+ for about (.*)/.exec(text)?.[1];
     const firstS = this.#observed.firstQueuedS.get(refusal);
     const has = (what: Action['what']) =>
@@ -619,8 +619,15 @@ class Judge {
     const statedS = parts.reduce((sum, [count, unitS]) => sum + count * unitS, 0);
     // The first attempt may have been a warning about the servers.
     const slackS = (parts.at(-1)?.[1] ?? 0) + retryS;
+    // A new leader or destination counts from the messages that are left after the summary.
+    const hasStartedAnew = this.#history.actions.some(
+      (each) =>
+        refusal.toS < each.atS &&
+        each.atS <= atS &&
+        (each.what === 'the leader is killed' || this.#truth.changesOf(receiver).includes(each)),
+    );
     const isRight =
-      atS - firstS - slackS <= statedS &&
+      (hasStartedAnew || atS - firstS - slackS <= statedS) &&
       statedS <= atS - this.#observed.firstRefusedS.get(refusal)! + slackS;
     return isRight
       ? null

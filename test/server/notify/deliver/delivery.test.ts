@@ -99,6 +99,74 @@ test("a customer's chat gets one warning about several broken receivers at each 
   expect(kinds).toEqual(['firing', 'resolved']);
 });
 
+test("a customer's chat that rejects the end of a warning stays broken until it accepts a message", async () => {
+  const cluster = new TestCluster('delivery');
+  const receivers = new TestReceivers({ receivers: [webhook('ops'), chat('customer', { default: false })] });
+  let broken = 'ops';
+  const kinds: string[] = [];
+  receivers.answer = ({ receiver, kind, title }) => {
+    if (receiver === broken)
+      return broken === 'ops'
+        ? { kind: 'retry', reason: 'HTTP 500' }
+        : { kind: 'rejected', reason: 'HTTP 400' };
+    if (receiver === 'ops' && title.includes('customer')) kinds.push(kind);
+    return { kind: 'delivered', detail: '' };
+  };
+  cluster.notify = () => receivers;
+  const leader = await cluster.grow(1);
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(120_000);
+  broken = 'customer';
+  await cluster.settle(400_000);
+  expect(kinds).toEqual(['firing']);
+  broken = '';
+  await cluster.settle(90_000);
+  expect(kinds).toEqual(['firing', 'resolved']);
+});
+
+test('a chat that gets the default routes again hears the end of each warning that it has read', async () => {
+  const cluster = new TestCluster('delivery');
+  const broken = new Set(['a', 'b']);
+  const settingsOf = (isOnDuty: boolean) => ({
+    receivers: [
+      ...['a', 'b'].map((name) => ({ ...webhook(name), default: true })),
+      chat('ops', { default: isOnDuty }),
+    ],
+  });
+  const receivers = new TestReceivers(settingsOf(true));
+  const ends: string[] = [];
+  receivers.answer = ({ receiver, kind, title }) => {
+    if (broken.has(receiver)) return { kind: 'retry', reason: 'HTTP 500' };
+    if (receiver === 'ops' && kind === 'resolved') ends.push(title.replace(/ after .*/, ''));
+    return { kind: 'delivered', detail: '' };
+  };
+  cluster.notify = () => receivers;
+  cluster.appliedNotify = appliedWith(receivers);
+  const leader = await cluster.grow(1);
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(120_000);
+  for (const [isOnDuty, repaired] of [
+    [false, 'a'],
+    [true, 'b'],
+  ] as const) {
+    const notify = JSON.stringify(settingsOf(isOnDuty));
+    await until(
+      cluster,
+      leader.rpc.call('fleet.put', { definitions: [], notify, prune: true, dryRun: false, by: '' }),
+    );
+    await cluster.settle(5_000);
+    broken.delete(repaired);
+    await cluster.settle(70_000);
+  }
+  expect(ends).toEqual(['Receiver a has recovered', 'Receiver b has recovered']);
+});
+
 test('the other receivers hear of each outage that waits for a broken receiver, and of its end', async () => {
   const cluster = new TestCluster('delivery');
   const routes = [{ receiver: 'team', match: { node: '!router' } }];
