@@ -29,10 +29,17 @@ async function readNodes(api: Api, query: Query): Promise<ListedNode[]> {
 
 const kindName = (kind: NodeKind) => kindTitles[kind].toLowerCase();
 
-/** Returns the kind of each target, cron job and site by its name. All other nodes are hosts. */
-export async function readKinds(api: Api): Promise<Map<string, NodeKind>> {
-  const others = await Promise.all(['target', 'job', 'site'].map((kind) => readNodes(api, { kind })));
-  return new Map(others.flat().map(({ Name, Kind }) => [Name, Kind]));
+/** More names might not fit into a URL. */
+const askedNamesMax = 30;
+
+/** Returns the kind of each target, cron job and site among these nodes. All other nodes are hosts. */
+export async function readKinds(api: Api, nodes: readonly string[]): Promise<Map<string, NodeKind>> {
+  const names = [...new Set(nodes)].filter(Boolean);
+  if (names.length === 0) return new Map();
+  const queries: Query[] =
+    names.length <= askedNamesMax ? [{ name: names }] : ['target', 'job', 'site'].map((kind) => ({ kind }));
+  const found = await Promise.all(queries.map((query) => readNodes(api, query)));
+  return new Map(found.flat().flatMap(({ Name, Kind }) => (Kind === 'host' ? [] : [[Name, Kind]])));
 }
 
 /**
@@ -40,7 +47,7 @@ export async function readKinds(api: Api): Promise<Map<string, NodeKind>> {
  * row. The arrays are empty if all of the nodes are hosts.
  */
 export async function kindColumn(api: Api, names: readonly string[]) {
-  const kinds = names.length === 0 ? new Map<string, NodeKind>() : await readKinds(api);
+  const kinds = await readKinds(api, names);
   const isShown = names.some((name) => kinds.has(name));
   return {
     header: isShown ? ['Kind'] : [],

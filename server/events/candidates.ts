@@ -26,7 +26,11 @@ export function* findCandidates(
     event.Offset <= last && ((wantsAlerts && event.isLarger) || isMatch(event));
   const offsets: number[] = [];
   let [count, matched] = [0, 0];
-  for (const event of (timeline ? byTime : byOffset)(columns, search, ofNode, isWanted)) {
+  const neededMax = Math.min(hasLarger ? Infinity : matchesMax, examinedMax + 1);
+  const events = timeline
+    ? byTime(columns, search, ofNode, isWanted, neededMax)
+    : byOffset(columns, search, ofNode, isWanted);
+  for (const event of events) {
     if (++count % eventsPerStep === 0) yield;
     if (event === null) continue;
     if (!event.isLarger || isMatch(event)) matched += 1;
@@ -50,12 +54,16 @@ function* byOffset(
   }
 }
 
-/** A late event belongs far from its offset, so an event waits until no further block can have one that precedes it. */
+/**
+ * A late event belongs far from its offset, so an event waits until no further block can have one that precedes it.
+ * Only the first `neededMax` events are sure to be yielded.
+ */
 function* byTime(
   columns: IndexColumns,
   { after, before, timeline, sinceWallMs = -Infinity, untilWallMs = Infinity }: EventSearch,
   ofNode: Iterable<IndexedEvent> | null,
   isWanted: (event: IndexedEvent) => boolean,
+  neededMax: number,
 ): Generator<IndexedEvent | null> {
   const sign = timeline === 'oldest' ? 1 : -1;
   type Place = Pick<IndexedEvent, 'atWallMs' | 'Offset'>;
@@ -67,8 +75,10 @@ function* byTime(
   };
   const ends = ({ fromWallMs, toWallMs }: EventGroup) =>
     sign === 1 ? ([fromWallMs, toWallMs] as const) : ([-toWallMs, -fromWallMs] as const);
-  const groups = (
-    ofNode ? [{ fromWallMs: -Infinity, toWallMs: Infinity, events: ofNode }] : columns.blocksAfter(after)
+  const groups: EventGroup[] = (
+    ofNode
+      ? [{ fromWallMs: -Infinity, toWallMs: Infinity, between: () => ofNode }]
+      : columns.blocksAfter(after)
   )
     .filter(
       (each) =>
@@ -77,9 +87,12 @@ function* byTime(
         ends(each)[1] >= sign * start.atWallMs,
     )
     .sort((a, b) => ends(a)[0] - ends(b)[0]);
-  const waiting: IndexedEvent[] = [];
-  for (const [at, { events }] of groups.entries()) {
-    for (const event of events) {
+  let waiting: IndexedEvent[] = [];
+  /** The time beyond which no event is needed any more. */
+  let endWallMs = sign * Infinity;
+  for (const [at, group] of groups.entries()) {
+    const [fromWallMs, toWallMs] = sign === 1 ? [start.atWallMs, endWallMs] : [endWallMs, start.atWallMs];
+    for (const event of group.between(fromWallMs, toWallMs)) {
       if (event.Offset <= after) break;
       const isInPeriod = event.atWallMs >= sinceWallMs && event.atWallMs < untilWallMs;
       if (isInPeriod && compare(event, start) > 0 && isWanted(event)) waiting.push(event);
@@ -87,6 +100,10 @@ function* byTime(
     }
     const nextMs = at + 1 < groups.length ? ends(groups[at + 1]!)[0] : Infinity;
     waiting.sort((a, b) => compare(b, a));
+    if (waiting.length >= neededMax) {
+      waiting = waiting.slice(-neededMax);
+      endWallMs = waiting[0]!.atWallMs;
+    }
     while (waiting.length > 0 && sign * waiting.at(-1)!.atWallMs < nextMs) yield waiting.pop()!;
   }
 }

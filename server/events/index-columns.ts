@@ -25,11 +25,12 @@ export interface IndexedEvent extends Subject, Change, Pick<HealthEvent, 'Offset
   readonly atWallMs: number;
 }
 
-/** Events that all happened in one range of time, with the highest offset first. */
+/** Events that all happened in one range of time. */
 export interface EventGroup {
   readonly fromWallMs: number;
   readonly toWallMs: number;
-  readonly events: Iterable<IndexedEvent>;
+  /** Yields those that happened between the two times or at one of them, with the highest offset first. */
+  between(fromWallMs: number, toWallMs: number): Iterable<IndexedEvent>;
 }
 
 /** The index of consecutive events, as it is stored. */
@@ -280,7 +281,7 @@ export class IndexColumns {
       .map(([number, block]) => ({
         fromWallMs: block.observedWallMsMin,
         toWallMs: block.observedWallMsMax,
-        events: this.#inBlock(number, block, Infinity),
+        between: (fromWallMs, toWallMs) => this.#inBlock(number, block, Infinity, fromWallMs, toWallMs),
       }));
   }
 
@@ -316,14 +317,23 @@ export class IndexColumns {
     for (const [number, block] of [...this.#blocks].reverse()) yield* this.#inBlock(number, block, last);
   }
 
-  *#inBlock(number: number, block: Block, last: number): Generator<IndexedEvent> {
+  *#inBlock(
+    number: number,
+    block: Block,
+    last: number,
+    fromWallMs = -Infinity,
+    toWallMs = Infinity,
+  ): Generator<IndexedEvent> {
     const start = number * blockEvents;
     for (
       let offset = Math.min(last, start + blockEvents - 1);
       offset >= Math.max(start, this.#first);
       offset--
-    )
+    ) {
+      const atWallMs = block.timesWallMs[offset - start]!;
+      if (atWallMs < fromWallMs || atWallMs > toWallMs) continue;
       if (block.nodes[offset - start] !== 0) yield this.#event(block, offset);
+    }
   }
 
   #event(block: Block, Offset: number): IndexedEvent {

@@ -8,6 +8,7 @@ import { canReadEvent, canReadService, readableEvent } from '../../proto/acl/eve
 import { compileEventFilter, compileNameFilter } from '../../proto/filter/event-filter.ts';
 import { eventView } from '../../proto/filter/event-view.ts';
 import { compileSearch } from '../../proto/filter/word-search.ts';
+import type { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { EventSearch, FoundEvents } from '../../proto/rpc/rpc.ts';
 import type { Clock } from '../../proto/runtime/host.ts';
 import { runPromptly, runSliced } from '../../proto/runtime/slices/scheduler.ts';
@@ -23,7 +24,7 @@ import { catalogLookups } from './catalog-lookups.ts';
 import type { EventIndex } from './event-index.ts';
 import type { IndexColumns, IndexedEvent } from './index-columns.ts';
 
-/** Maximum number of reads that one search makes. */
+/** After this many reads, a search begins no further batch of events. */
 const readsMax = 1_000;
 /**
  * Maximum computing time of one search, which a slow regular expression can reach. The response then tells
@@ -79,7 +80,7 @@ export async function searchEvents(
   let usedMs = 0;
   let examined = 0;
   // If the candidates reach their limit, the last one only shows that there are more.
-  for await (const stored of readAll(index, isComplete ? offsets : offsets.slice(0, -1))) {
+  for await (const stored of readAll(index, isComplete ? offsets : offsets.slice(0, -1), limit)) {
     examined += 1;
     const event = stored && readableEvent(access, stored);
     if (!event) continue;
@@ -130,27 +131,42 @@ function affectedServices(catalog: Catalog, { hosts }: IndexColumns, event: Host
   return hosts.servicesAt(Node, Offset, present);
 }
 
-/** Yields the event of each offset, or undefined if it has been trimmed. Ends early after `readsMax` reads. */
+/**
+ * Yields the event of each offset, or undefined if it has been trimmed. Ends early after `readsMax` reads. The order
+ * of a timeline jumps back and forth in the log, so as many events as a page needs are read together, by offset.
+ */
 async function* readAll(
   index: EventIndex,
   offsets: readonly number[],
+  pageEvents: number,
 ): AsyncGenerator<HealthEvent | undefined> {
-  for (let at = 0, reads = 0; at < offsets.length && reads < readsMax; reads++) {
-    const next = offsets.slice(at, at + readEvents);
-    const far = next.findIndex((offset) => Math.abs(offset - offsets[at]!) >= readEvents);
-    const near = far === -1 ? next : next.slice(0, far);
-    const last = Math.max(...near);
-    const stored = new Map<number, { readonly event: HealthEvent }>();
-    // Several reads may be needed, because a read stops at a gap and at the first event that is cached in
-    // memory.
-    for (let after = Math.min(...near) - 1; after < last;) {
-      const page = await index.read(after, { limit: last - after, bytesMax: 1024 * 1024 });
-      for (const each of page) stored.set(each.offset, each);
-      after = page.at(-1)?.offset ?? after + 1;
+  const batchEvents = Math.max(readEvents, pageEvents);
+  for (let at = 0, reads = 0; at < offsets.length && reads < readsMax; at += batchEvents) {
+    const batch = offsets.slice(at, at + batchEvents);
+    const wanted = new Map<number, StoredEvent | undefined>(batch.map((offset) => [offset, undefined]));
+    for (const { first, last } of rangesOf(batch)) {
+      reads += 1;
+      // Several reads may be needed, because a read stops at a gap and at the first event that is cached in
+      // memory.
+      for (let after = first - 1; after < last;) {
+        const page = await index.read(after, { limit: last - after, bytesMax: 256 * 1024 });
+        for (const each of page) if (wanted.has(each.offset)) wanted.set(each.offset, each);
+        after = page.at(-1)?.offset ?? after + 1;
+      }
     }
-    for (const offset of near) yield stored.get(offset)?.event;
-    at += near.length;
+    for (const stored of wanted.values()) yield stored?.event;
   }
+}
+
+/** Joins the offsets that are near each other into ranges. */
+function rangesOf(offsets: readonly number[]): Array<{ first: number; last: number }> {
+  const ranges: Array<{ first: number; last: number }> = [];
+  for (const offset of offsets.toSorted((a, b) => a - b)) {
+    const range = ranges.at(-1);
+    if (range !== undefined && offset - range.last < readEvents) range.last = offset;
+    else ranges.push({ first: offset, last: offset });
+  }
+  return ranges;
 }
 
 /** Returns the current titles of the readable targets and cron jobs that the event names, or null. */

@@ -101,7 +101,7 @@ async function show(name: string | undefined, options: Options, io: Io): Promise
     undefined;
   const list = isWhole ? all : { ...all, Problems: await select(api, all.Problems, name, options) };
   if (options.format === 'json') return printJson(io, list);
-  const kinds = list.Problems.length === 0 ? undefined : await readKinds(api);
+  const kinds = await readKinds(api, relatedNodes(list.Problems));
   const entries = [false, true].flatMap((isExpected) =>
     formatEntries(
       list.Problems.filter(({ Expected }) => Expected === isExpected),
@@ -150,6 +150,12 @@ export function formatEntries(
     if (isSummed) parts.unshift(formatBlock('  affects', behindLinkLines(behindLink, kinds), display));
     return [formatProblem(problem, problem.Status, display), ...parts].join('\n');
   });
+}
+
+/** Returns the nodes whose kind `formatEntries` needs for its first `entriesMax` entries. */
+export function relatedNodes(problems: readonly ApiProblem[], entriesMax = Infinity): string[] {
+  const entries = combineProblems(problems).slice(0, entriesMax);
+  return entries.flatMap(({ related }) => related.map(({ Node }) => Node));
 }
 
 /** The block of a service also has what depends on it, and its checks that only notify, such as that of a repair. */

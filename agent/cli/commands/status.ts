@@ -15,7 +15,7 @@ import { unlessFailed, warnIfHidden } from '../names.ts';
 import { wrap, wrapKeepingCommands } from '../output/width.ts';
 import { Exit, exitFailed, type Io, stripControlChars } from '../terminal.ts';
 import { type WatchOptions, watch, withWatch } from '../watch.ts';
-import { formatEntries, summaryOf } from './problems.ts';
+import { formatEntries, relatedNodes, summaryOf } from './problems.ts';
 
 /** Maximum number of problems that the overview shows. */
 const shownMax = 5;
@@ -77,7 +77,7 @@ async function show(options: SharedOptions, io: Io): Promise<void> {
   await print('Services', countsText(counts.Services));
   await print('Problems', summaryOf(counts.ProblemCounts));
   if (notify?.Configured === false) await print('Notifications', `${noReceiver.text} ${noReceiver.advice}`);
-  const kinds = open.length === 0 ? undefined : await readKinds(api);
+  const kinds = await readKinds(api, relatedNodes(open, shownMax));
   const entries = formatEntries(open, io.display, kinds);
   const wrapped = (text: string) => wrap(text, io.display.columns).join('\n');
   const blocks = [

@@ -35,27 +35,47 @@ export function formatTable(
   rows: ReadonlyArray<readonly string[]>,
   { display = plainDisplay, optional = [] }: TableOptions = {},
 ): string {
-  const all = [header, ...rows].map((row) => row.map(stripControlChars));
-  const natural = header.map((_, column) =>
-    all.reduce((width, row) => Math.max(width, widthOf(row[column] ?? '')), 0),
+  // Most columns have few different texts, so each text is measured and fitted only once.
+  const cellsByColumn = header.map(() => new Map<string, Cell>());
+  const all = [header, ...rows].map((row) =>
+    cellsByColumn.map((cells, column) => cells.getOrInsertComputed(row[column] ?? '', cellOf)),
+  );
+  const natural = cellsByColumn.map((cells) =>
+    cells.values().reduce((widest, { width }) => Math.max(widest, width), 0),
   );
   const shown = chooseColumns(header, natural, display.columns, optional);
   const widths = fitWidths(
     shown.map((column) => ({ width: natural[column]!, isFixed: copied.test(header[column]!) })),
     display.columns,
   );
-  const lines = all.map((row, index) => {
-    const cells = shown.map((column, at) => {
-      const cell = row[column] ?? '';
-      const isLast = at === shown.length - 1;
-      const text = (isLast ? cutEnd : cutMiddle)(cell, widths[at]!);
-      const isStatus = display.colors && index > 0 && /^(?:Status|State)$/.test(header[column]!);
-      const painted = isStatus ? paintStatus(cell, text) : text;
-      return isLast ? painted : painted + padded('', widths[at]! - widthOf(text));
-    });
-    return cells.join(separator).trimEnd();
-  });
+  for (const [at, column] of shown.entries()) {
+    const isLast = at === shown.length - 1;
+    const isStatus = display.colors && /^(?:Status|State)$/.test(header[column]!);
+    for (const cell of cellsByColumn[column]!.values()) {
+      const fits = cell.width <= widths[at]!;
+      const text = fits ? cell.text : (isLast ? cutEnd : cutMiddle)(cell.text, widths[at]!);
+      const painted = isStatus && cell !== all[0]![column] ? paintStatus(cell.text, text) : text;
+      cell.text = isLast ? painted : painted + padded('', widths[at]! - (fits ? cell.width : widthOf(text)));
+    }
+  }
+  const lines = all.map((row) =>
+    shown
+      .map((column) => row[column]!.text)
+      .join(separator)
+      .trimEnd(),
+  );
   return `${lines.join('\n')}\n`;
+}
+
+interface Cell {
+  text: string;
+  /** The width of the text before it is fitted to its column. */
+  readonly width: number;
+}
+
+function cellOf(given: string): Cell {
+  const text = stripControlChars(given);
+  return { text, width: widthOf(text) };
 }
 
 function total(widths: readonly number[]): number {

@@ -68,7 +68,9 @@ async function readRecords(
   let position = segment.first + stride * indexStride;
   let offset = index[stride]!;
   let bytes = 0;
-  const chunkBytes = Math.min(chunkBytesMax, bytesMax + extraBytes);
+  // A search reads few records at many places, so no more is read than the index says that they need.
+  const neededBytes = (index[Math.ceil((until - segment.first) / indexStride)] ?? end) - offset;
+  const chunkBytes = Math.min(chunkBytesMax, bytesMax + extraBytes, neededBytes);
   let wanted = chunkBytes;
   while (position < until) {
     const chunk = asBuffer(await file.read(offset, Math.min(wanted, end - offset)));
