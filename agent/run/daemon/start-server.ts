@@ -21,6 +21,7 @@ import { rightsFor } from '../../local/applied/address-rules.ts';
 import { hostPolicy } from '../../local/applied/host-policy.ts';
 import { listenError } from '../../startup-errors.ts';
 import { testPorts } from '../doctor/test-ports.ts';
+import { KnownSecrets } from '../start/known-secrets.ts';
 import { admitDestination, receiverRefusal } from './admit-receiver.ts';
 import { loadAuthority } from './authority.ts';
 import { DeferredGossipView } from './gossip-adapter.ts';
@@ -37,7 +38,10 @@ const singleVoterWaitMs = 2_000;
  */
 async function loadHost(context: ServerContext, refusalOf?: AddressRefusal, secrets: readonly string[] = []) {
   const { realReceiverHost } = await import('./receiver-host.ts');
-  return realReceiverHost(() => [...context.secrets(), ...secrets], refusalOf);
+  const known = new KnownSecrets();
+  known.add(context.secrets);
+  known.add(() => secrets);
+  return realReceiverHost(known.current, refusalOf);
 }
 
 /** What a server needs from its host besides the disk and the network of `ServerContext`. */

@@ -40,7 +40,10 @@ export interface ReceiverHost {
   readonly clock: Pick<Clock, 'wallMs'>;
   /** Sends an HTTP request, and follows no redirect. Rejects with a NetworkError. */
   request(request: ReceiverRequest): Promise<ReceiverResponse>;
-  /** Returns the secrets in the agent's current configuration, which must be hidden in error messages. */
+  /**
+   * Returns the secrets in the agent's current configuration, which must be hidden in error messages. After a
+   * change, it returns a new array.
+   */
   secrets(): readonly string[];
   /** Name of this host, with or without a domain. */
   readonly hostname: string;
@@ -71,14 +74,19 @@ export interface ReceiverContext extends ReceiverHost {
  * that are known now, and also those that a later configuration reload adds.
  */
 export function receiverContext(destination: Destination, host: ReceiverHost): ReceiverContext {
-  const proxies = Object.entries(host.environment).filter(([name]) => /^https?_proxy$/i.test(name));
-  const atStart = [
-    ...host.secrets(),
-    ...secretsOf(destination),
-    ...possibleSecretsOf(destination),
-    ...credentialsIn(proxies),
-  ];
-  return { ...host, redact: (text, cuts) => redactor([...atStart, ...host.secrets()])(text, cuts) };
+  const atStart = host.secrets();
+  // Each change of the rules creates all receivers again, and most of them send nothing before the next one.
+  let known: { readonly secrets: readonly string[]; readonly redact: Redact } | undefined;
+  const redact: Redact = (text, cuts) => {
+    const secrets = host.secrets();
+    if (known?.secrets !== secrets) {
+      const proxies = Object.entries(host.environment).filter(([name]) => /^https?_proxy$/i.test(name));
+      const own = [...secretsOf(destination), ...possibleSecretsOf(destination), ...credentialsIn(proxies)];
+      known = { secrets, redact: redactor([...new Set([...atStart, ...secrets, ...own])]) };
+    }
+    return known.redact(text, cuts);
+  };
+  return { ...host, redact };
 }
 
 /**
