@@ -37,6 +37,8 @@ export interface CheckView extends CheckRecord {
   readonly definition: CheckDefinition;
   /** Whether the newest result was restored from before the agent's restart. */
   readonly restored: boolean;
+  /** How long the first run was postponed. Not set if it was not. */
+  readonly firstDelayMs?: number;
   /** Newest result of a run, with its metrics but without `items`; null before the first run. */
   readonly lastResult: CheckResult | null;
   /** Duration of the newest run; null before the first run. */

@@ -1,6 +1,7 @@
 /** All checks of this agent: adds, replaces and removes them, and limits how many run at the same time. */
 
 import type { CheckCause } from '../proto/schema/check-cause.ts';
+import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { RecheckResult } from '../proto/schema/rpc/agents.ts';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from './concurrency-limiter.ts';
@@ -27,6 +28,15 @@ export const defaultOutputBytesMax = 4_096;
  * from answering, and could overload what they check.
  */
 const firstRunsMax = 500;
+
+/**
+ * Returns how long a first run waits after `earlier` others. It stays in the first half of the start period,
+ * because a first result counts at once, and a failed one must be repeated before that period ends.
+ */
+function spreadDelayMs({ startPeriodMs }: CheckDefinition, earlier: number): number {
+  const turns = Math.max(1, Math.floor((startPeriodMs || startPeriodDefaultMs) / 2 / firstRunMsDefault));
+  return (Math.floor(earlier / firstRunsMax) % turns) * firstRunMsDefault;
+}
 
 export interface CheckRunnerOptions
   extends Pick<
@@ -98,7 +108,7 @@ export class CheckRunner {
     if (before !== undefined && before.fingerprint === fingerprintOf(definition)) return 'unchanged';
     const isExternal = this.#isExternal(definition);
     if (this.#firstRuns !== null && !isExternal && definition.cron === null)
-      firstDelayMs ??= Math.floor(this.#firstRuns++ / firstRunsMax) * firstRunMsDefault;
+      firstDelayMs ??= spreadDelayMs(definition, this.#firstRuns++);
     const check = new ScheduledCheck(this.#host, definition, isExternal, firstDelayMs);
     const saved = before?.save() ?? this.#saved.get(id);
     if (saved !== undefined) check.restore(saved, !before, !before && this.#hasRebooted);

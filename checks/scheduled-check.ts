@@ -323,6 +323,7 @@ export class ScheduledCheck {
       ...(this.#isWaitingForPass() && this.#restored && { output: rebootedOutput }),
       definition: this.definition,
       restored: this.#restored,
+      ...(this.#schedule.firstDelayMs > 0 && { firstDelayMs: this.#schedule.firstDelayMs }),
       lastResult: this.#lastRun?.result ?? null,
       durationMs: this.#lastRun?.durationMs ?? null,
     };

@@ -41,7 +41,7 @@ export class ServiceRemovals {
     if (view?.status !== 'critical' || serviceId === '' || deregisterServiceAfterMs === null) return;
     // If the critical status is from before a restart, the service may have recovered. Leave time for a new
     // result.
-    const leftMsMin = view.restored ? firstRunMsDefault + timeoutMs : 0;
+    const leftMsMin = view.restored ? (view.firstDelayMs ?? 0) + firstRunMsDefault + timeoutMs : 0;
     const leftMs = Math.max(leftMsMin, deregisterServiceAfterMs - view.statusForMs);
     this.#removeIn(leftMs, id, () => this.#ports.remove(serviceId, id, deregisterServiceAfterMs));
   }

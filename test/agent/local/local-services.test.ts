@@ -120,6 +120,32 @@ test('500 checks of the files have their first run in each two seconds, but each
   expect(started()).toBe(1_400);
 });
 
+test('a postponed first run leaves half of the start period for its repeats', async () => {
+  const { local, kinds, clock } = localHost();
+  const keys = { tcp: 'db:1', interval: '1h', start_period: '8s' };
+  const checks = Array.from({ length: 1_100 }, (_, at) => define({ id: `db-${at}`, ...keys }));
+  local.start(files({ checks }));
+  await clock.settleFor(4_000);
+  expect(checks.filter(({ id }) => kinds.startsOf(id).length === 0).length).toBe(0);
+});
+
+test('a service that was critical before a restart is not removed before its postponed first run', async () => {
+  const check = { tcp: 'shop:1', interval: '1h', timeout: '1s', deregister_critical_service_after: '1m' };
+  const others = Array.from({ length: 1_000 }, (_, at) =>
+    service({ name: `db-${at}`, check: { tcp: 'db:1', interval: '1h' } }),
+  );
+  const shop = service({ check });
+  const first = localHost();
+  first.local.start(files({ services: [shop] }));
+  await first.clock.settleFor(3_000);
+  first.local.runner.setStatus('service:shop', 'critical', '', 'check');
+  const states = first.local.runner.save().map((saved) => ({ ...saved, statusForMs: 59_000 }));
+  const second = localHost({ kept: { ...first.kept, states } });
+  second.local.start(files({ services: [...others, shop] }));
+  await second.clock.settleFor(10_000);
+  expect([second.removed, second.status('service:shop')]).toEqual([[], 'passing']);
+});
+
 test('API clients can only update TTL checks', () => {
   const { local, status } = localHost();
   local.start(files({ services: [], checks: [define({ id: 'job', ttl: '1m' }), every10s({ id: 'door' })] }));
