@@ -53,6 +53,8 @@ interface Told {
   /** The places of the receiver to which the last message went. */
   readonly places?: string;
   readonly isEndRejected?: boolean;
+  /** Set if the warning was not sent, because another one stood for it. */
+  readonly wasCovered?: boolean;
 }
 
 /** Returns how long the sender waits before it sends a warning again that a receiver has not accepted. */
@@ -179,6 +181,12 @@ export class WarningSender {
     // These wait until the end that stands for them has arrived. If the receiver may read names before
     // that, it gets each of them.
     const coveredEnds: number[] = [];
+    const lacksEnd = [...state().serverWarnings.values()].some(
+      ({ kind, endedWallMs, receivers }) =>
+        kind === 'delivery' &&
+        endedWallMs !== null &&
+        receivers.some((each) => each.name === name && each.sent === 1),
+    );
     for (const warning of [...state().serverWarnings.values()]) {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
       const isOpen = warning.endedWallMs === null;
@@ -195,7 +203,12 @@ export class WarningSender {
         known.places === undefined
           ? movedAgoMs < clock.wallMs() - warning.sinceWallMs
           : places !== '' && known.places !== places;
-      const hasMoved = sent === 1 && isOpen && isRecipient && isElsewhere;
+      // Once a receiver may read names, no warning stands for another. A new leader can only guess which one did.
+      const wasCovered = told.has(warning.offset)
+        ? known.wasCovered
+        : lacksEnd && warning.kind === 'delivery';
+      const isUncovered = isGeneral && isForPeople(settings) && wasCovered === true;
+      const hasMoved = sent === 1 && isOpen && isRecipient && (isElsewhere || isUncovered);
       if (hasMoved && movedAgoMs < settleMs) continue;
       const { alerts, text, epoch, hasChanged, named } = this.#unheard(warning, isGeneral, known.alerts);
       // An outage whose end was told is named again if it returns under the same alert, as in a group.
@@ -225,7 +238,7 @@ export class WarningSender {
         !isProbe &&
         (hasMoved ? isCoveredAt(state(), warning, told, places) : isCovered(state(), warning, name, sent))
       ) {
-        if (hasMoved) told.set(warning.offset, { ...known, places });
+        if (hasMoved || sent === 0) told.set(warning.offset, { ...known, places, wasCovered: true });
         if (!isOpen && sent === 1) coveredEnds.push(warning.offset);
         else if (number > sent)
           await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });

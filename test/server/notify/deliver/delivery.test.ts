@@ -167,6 +167,38 @@ test('a chat that gets the default routes again hears the end of each warning th
   expect(ends).toEqual(['Receiver a has recovered', 'Receiver b has recovered']);
 });
 
+test('a chat that gets the default routes reads the warning that another one has stood for', async () => {
+  const cluster = new TestCluster('delivery');
+  const settingsOf = (isOnDuty: boolean) => ({
+    receivers: [
+      ...['a', 'b'].map((name) => ({ ...webhook(name), default: true })),
+      chat('ops', { default: isOnDuty }),
+    ],
+  });
+  const receivers = new TestReceivers(settingsOf(false));
+  const titles: string[] = [];
+  receivers.answer = ({ receiver, title }) => {
+    if (receiver !== 'ops') return { kind: 'retry', reason: 'HTTP 500' };
+    titles.push(title);
+    return { kind: 'delivered', detail: '' };
+  };
+  cluster.notify = () => receivers;
+  cluster.appliedNotify = appliedWith(receivers);
+  const leader = await cluster.grow(1);
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(120_000);
+  const notify = JSON.stringify(settingsOf(true));
+  await until(
+    cluster,
+    leader.rpc.call('fleet.put', { definitions: [], notify, prune: true, dryRun: false, by: '' }),
+  );
+  await cluster.settle(30_000);
+  expect(titles.filter((title) => title === 'b gets no messages')).toHaveLength(1);
+});
+
 test('the other receivers hear of each outage that waits for a broken receiver, and of its end', async () => {
   const cluster = new TestCluster('delivery');
   const routes = [{ receiver: 'team', match: { node: '!router' } }];
