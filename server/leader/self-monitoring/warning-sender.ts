@@ -238,7 +238,9 @@ export class WarningSender {
         !isProbe &&
         (hasMoved ? isCoveredAt(state(), warning, told, places) : isCovered(state(), warning, name, sent))
       ) {
-        if (hasMoved || sent === 0) told.set(warning.offset, { ...known, places, wasCovered: true });
+        // The warning that covers a new one may only have reached a former destination.
+        if (hasMoved) told.set(warning.offset, { ...known, places, wasCovered: true });
+        else if (sent === 0) told.set(warning.offset, { ...known, wasCovered: true });
         if (!isOpen && sent === 1) coveredEnds.push(warning.offset);
         else if (number > sent)
           await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });
