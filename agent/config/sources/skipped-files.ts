@@ -5,8 +5,8 @@
 import { readdir } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { Problems } from '../problems.ts';
-import { type ConfigFile, configExtensions, isConfigName, isFolder } from './files.ts';
 import { withoutCommentLines } from './comment-lines.ts';
+import { type ConfigFile, configExtensions, isConfigName, isFolder } from './files.ts';
 import { placeOfSource } from './source-tree.ts';
 
 /**

@@ -4,8 +4,8 @@
  */
 import type { Target } from '../../../proto/schema/definitions/applied.ts';
 import { ownAddressOf } from '../../../proto/schema/definitions/own-address.ts';
-import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { AppliedRow } from '../../state/fsm/applied/state.ts';
+import { parsedOrNull } from '../../state/fsm/parsed-rows.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { entryOf } from './editor-keys.ts';
 
