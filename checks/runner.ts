@@ -1,11 +1,13 @@
 /** All checks of this agent: adds, replaces and removes them, and limits how many run at the same time. */
 
 import type { CheckCause } from '../proto/schema/check-cause.ts';
+import { startPeriodDefaultMs } from '../proto/schema/constants.ts';
 import type { CheckDefinition } from '../proto/schema/definitions.ts';
 import type { RecheckResult } from '../proto/schema/rpc/agents.ts';
 import { ConcurrencyLimiter, type ConcurrencyLimits } from './concurrency-limiter.ts';
 import type { ChangeCause, CheckView, RunReport } from './reports.ts';
 import { fingerprintOf, type SavedCheck } from './saved-check.ts';
+import { firstRunMsDefault } from './schedule.ts';
 import { type OutputLimits, ScheduledCheck, type ScheduledCheckHost } from './scheduled-check.ts';
 import { SharedTimers } from './shared-timers.ts';
 import type { ResultStatus } from './status-machine.ts';
@@ -20,6 +22,21 @@ export const defaultConcurrencyLimits: ConcurrencyLimits = { process: 50, ping: 
 
 /** Consul's default for `check_output_max_size`. */
 export const defaultOutputBytesMax = 4_096;
+
+/**
+ * Number of checks whose first runs share the same two seconds. Thousands at once would keep a starting agent
+ * from answering, and could overload what they check.
+ */
+const firstRunsMax = 500;
+
+/**
+ * Returns how long a first run waits after `earlier` others. It stays in the first half of the start period,
+ * because a first result counts at once, and a failed one must be repeated before that period ends.
+ */
+function spreadDelayMs({ startPeriodMs }: CheckDefinition, earlier: number): number {
+  const turns = Math.max(1, Math.floor((startPeriodMs || startPeriodDefaultMs) / 2 / firstRunMsDefault));
+  return (Math.floor(earlier / firstRunsMax) % turns) * firstRunMsDefault;
+}
 
 export interface CheckRunnerOptions
   extends Pick<
@@ -44,6 +61,8 @@ export class CheckRunner {
   readonly #stopping = new Set<Promise<void>>();
   #outputLimits: OutputLimits;
   #hasRebooted = false;
+  /** The number of first runs that `spreadFirstRuns` has scheduled so far. Null outside of it. */
+  #firstRuns: number | null = null;
   #stopped = false;
 
   constructor({ onRun = () => {}, ...options }: CheckRunnerOptions) {
@@ -86,8 +105,11 @@ export class CheckRunner {
   put(definition: CheckDefinition, firstDelayMs?: number): 'added' | 'replaced' | 'unchanged' {
     const { id } = definition;
     const before = this.#checks.get(id);
-    if (before?.fingerprint === fingerprintOf(definition)) return 'unchanged';
-    const check = new ScheduledCheck(this.#host, definition, this.#isExternal(definition), firstDelayMs);
+    if (before !== undefined && before.fingerprint === fingerprintOf(definition)) return 'unchanged';
+    const isExternal = this.#isExternal(definition);
+    if (this.#firstRuns !== null && !isExternal && definition.cron === null)
+      firstDelayMs ??= spreadDelayMs(definition, this.#firstRuns++);
+    const check = new ScheduledCheck(this.#host, definition, isExternal, firstDelayMs);
     const saved = before?.save() ?? this.#saved.get(id);
     if (saved !== undefined) check.restore(saved, !before, !before && this.#hasRebooted);
     this.#saved.delete(id);
@@ -99,6 +121,16 @@ export class CheckRunner {
     if (before === undefined) start();
     else this.#stop(before, start);
     return before === undefined ? 'added' : 'replaced';
+  }
+
+  /** Runs `work`, and postpones the first runs of the checks that it adds beyond `firstRunsMax`. */
+  spreadFirstRuns<Result>(work: () => Result): Result {
+    this.#firstRuns = 0;
+    try {
+      return work();
+    } finally {
+      this.#firstRuns = null;
+    }
   }
 
   /** Removes a check. Returns false if there is no such check. */

@@ -53,6 +53,8 @@ interface Told {
   /** The places of the receiver to which the last message went. */
   readonly places?: string;
   readonly isEndRejected?: boolean;
+  /** Set if the warning was not sent, because another one stood for it. */
+  readonly wasCovered?: boolean;
 }
 
 /** Returns how long the sender waits before it sends a warning again that a receiver has not accepted. */
@@ -95,9 +97,21 @@ function isCovered(state: Readonly<State>, warning: ServerWarning, name: string,
   return state.serverWarnings.values().some((other) => {
     if (other.kind !== 'delivery' || other.offset === warning.offset) return false;
     const otherSent = other.receivers.find((each) => each.name === name)?.sent ?? 2;
-    if (isEnd) return otherSent < 2;
+    if (isEnd) return otherSent < 2 && (other.endedWallMs === null || other.offset > warning.offset);
     return otherSent === 1 && (sent === 0 || (other.endedWallMs === null && other.offset < warning.offset));
   });
+}
+
+/** Like `isCovered` for a new destination, at which only what was sent to its `places` counts. */
+function isCoveredAt(
+  { serverWarnings }: Readonly<State>,
+  warning: ServerWarning,
+  told: ReadonlyMap<number, Told>,
+  places: string,
+): boolean {
+  const hasArrived = ({ kind, offset, endedWallMs }: ServerWarning) =>
+    kind === 'delivery' && endedWallMs === null && told.get(offset)?.places === places;
+  return warning.kind === 'delivery' && serverWarnings.values().some(hasArrived);
 }
 
 /** Sends the warnings about the servers during one term of the leader. */
@@ -164,6 +178,15 @@ export class WarningSender {
     const { ungrouped, needsStart, places: present } = traitsOf(settings, receiver);
     const places = `${present}`;
     let pauseMs = 0;
+    // These wait until the end that stands for them has arrived. If the receiver may read names before
+    // that, it gets each of them.
+    const coveredEnds: number[] = [];
+    const lacksEnd = [...state().serverWarnings.values()].some(
+      ({ kind, endedWallMs, receivers }) =>
+        kind === 'delivery' &&
+        endedWallMs !== null &&
+        receivers.some((each) => each.name === name && each.sent === 1),
+    );
     for (const warning of [...state().serverWarnings.values()]) {
       const sent = warning.receivers.find((each) => each.name === name)?.sent ?? 2;
       const isOpen = warning.endedWallMs === null;
@@ -180,7 +203,12 @@ export class WarningSender {
         known.places === undefined
           ? movedAgoMs < clock.wallMs() - warning.sinceWallMs
           : places !== '' && known.places !== places;
-      const hasMoved = sent === 1 && isOpen && isRecipient && isElsewhere;
+      // Once a receiver may read names, no warning stands for another. A new leader can only guess which one did.
+      const wasCovered = told.has(warning.offset)
+        ? known.wasCovered
+        : lacksEnd && warning.kind === 'delivery';
+      const isUncovered = isGeneral && isForPeople(settings) && wasCovered === true;
+      const hasMoved = sent === 1 && isOpen && isRecipient && (isElsewhere || isUncovered);
       if (hasMoved && movedAgoMs < settleMs) continue;
       const { alerts, text, epoch, hasChanged, named } = this.#unheard(warning, isGeneral, known.alerts);
       // An outage whose end was told is named again if it returns under the same alert, as in a group.
@@ -201,8 +229,20 @@ export class WarningSender {
       }
       // People are not told that something is failing which is over by now.
       const number = isOpen ? 1 : isForPeople(settings) ? 2 : sent + 1;
-      if (!isGeneral && isForPeople(settings) && !hasMoved && isCovered(state(), warning, name, sent)) {
-        if (number > sent)
+      // Without further attempts, a failing receiver would count as recovered.
+      const isProbe =
+        isOpen && sent === 0 && (warning.subject === name || this.#delivery.health.get(name)?.lastFailure);
+      if (
+        !isGeneral &&
+        isForPeople(settings) &&
+        !isProbe &&
+        (hasMoved ? isCoveredAt(state(), warning, told, places) : isCovered(state(), warning, name, sent))
+      ) {
+        // The warning that covers a new one may only have reached a former destination.
+        if (hasMoved) told.set(warning.offset, { ...known, places, wasCovered: true });
+        else if (sent === 0) told.set(warning.offset, { ...known, wasCovered: true });
+        if (!isOpen && sent === 1) coveredEnds.push(warning.offset);
+        else if (number > sent)
           await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });
         continue;
       }
@@ -233,8 +273,11 @@ export class WarningSender {
       } else if (result.kind === 'rejected' && !isLastTry) {
         pauseMs = rejectedRetryMs;
         told.set(warning.offset, { ...known, isEndRejected: !isOpen });
-      } else if (number > sent && !this.#signal.aborted)
-        await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: number });
+      } else if (number > sent && !this.#signal.aborted) {
+        const others = !isOpen && warning.kind === 'delivery' ? coveredEnds.splice(0) : [];
+        for (const offset of [...others, warning.offset])
+          await propose({ kind: 'warning.sent', offset, name, sent: number });
+      }
     }
     await sleep(clock, pauseMs, this.#signal);
   }
@@ -248,7 +291,7 @@ export class WarningSender {
       return { alerts: [], named: [], text: '', epoch: 0, hasChanged: false };
     const state = this.#leader.state();
     const broken = openWarnings(state).flatMap((each) => (each.kind === 'delivery' ? each.subject : []));
-    const missed = kind === 'delivery' ? missedBy(state, subject, broken) : [];
+    const missed = kind === 'delivery' ? missedBy(state, subject, broken, this.#leader.clusterMs()) : [];
     const all =
       kind === 'maintenance'
         ? forgottenProblems(this.#leader).map((each) => alertOf(each, 'single'))

@@ -29,6 +29,16 @@ async function startServers(count: number, prepare: (receivers: TestReceivers) =
   return { cluster, receivers, leader: await cluster.grow(count) };
 }
 
+/** Lets the receivers of applied rules answer like `receivers`. */
+function appliedWith(receivers: TestReceivers): NonNullable<TestCluster['appliedNotify']> {
+  return {
+    files: () => [],
+    admit: async (resolved) => ({ resolved, secrets: [] }),
+    makeReceiver: (config) => receivers.makeReceiver(config),
+    ping: async () => {},
+  };
+}
+
 test("a customer's receiver is not told that another receiver is broken", async () => {
   const cluster = new TestCluster('delivery');
   const customer = { ...webhook('customer'), default: false };
@@ -49,16 +59,57 @@ test("a customer's receiver is not told that another receiver is broken", async 
   expect([...told]).toEqual(['ops']);
 });
 
-test("a customer's chat gets one warning about several broken receivers, and its end after the last", async () => {
+test("a customer's chat gets one warning about several broken receivers at each destination, and its end after the last", async () => {
   const cluster = new TestCluster('delivery');
   const broken = new Set(['a', 'b', 'c']);
-  const receivers = new TestReceivers({
-    receivers: [...[...broken].map(webhook), chat('customer', { default: false })],
+  const settingsOf = (url: string) => ({
+    receivers: [
+      ...['a', 'b', 'c'].map((name) => ({ ...webhook(name), default: true })),
+      chat('customer', { default: false, url }),
+    ],
   });
+  const receivers = new TestReceivers(settingsOf('https://example.com/old'));
   const kinds: string[] = [];
   receivers.answer = ({ receiver, kind }) => {
     if (broken.has(receiver)) return { kind: 'retry', reason: 'HTTP 500' };
     if (receiver === 'customer') kinds.push(kind);
+    return { kind: 'delivered', detail: '' };
+  };
+  cluster.notify = () => receivers;
+  cluster.appliedNotify = appliedWith(receivers);
+  const leader = await cluster.grow(1);
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(120_000);
+  expect(kinds.splice(0)).toEqual(['firing']);
+  const notify = JSON.stringify(settingsOf('https://example.com/new'));
+  await until(
+    cluster,
+    leader.rpc.call('fleet.put', { definitions: [], notify, prune: true, dryRun: false, by: '' }),
+  );
+  await cluster.settle(30_000);
+  expect(kinds).toEqual(['firing']);
+  broken.delete('a');
+  await cluster.settle(90_000);
+  expect(kinds).toEqual(['firing']);
+  broken.clear();
+  await cluster.settle(90_000);
+  expect(kinds).toEqual(['firing', 'resolved']);
+});
+
+test("a customer's chat that rejects the end of a warning stays broken until it accepts a message", async () => {
+  const cluster = new TestCluster('delivery');
+  const receivers = new TestReceivers({ receivers: [webhook('ops'), chat('customer', { default: false })] });
+  let broken = 'ops';
+  const kinds: string[] = [];
+  receivers.answer = ({ receiver, kind, title }) => {
+    if (receiver === broken)
+      return broken === 'ops'
+        ? { kind: 'retry', reason: 'HTTP 500' }
+        : { kind: 'rejected', reason: 'HTTP 400' };
+    if (receiver === 'ops' && title.includes('customer')) kinds.push(kind);
     return { kind: 'delivered', detail: '' };
   };
   cluster.notify = () => receivers;
@@ -68,13 +119,84 @@ test("a customer's chat gets one warning about several broken receivers, and its
     leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
   );
   await cluster.settle(120_000);
+  broken = 'customer';
+  await cluster.settle(400_000);
   expect(kinds).toEqual(['firing']);
-  broken.delete('a');
-  await cluster.settle(90_000);
-  expect(kinds).toEqual(['firing']);
-  broken.clear();
+  broken = '';
   await cluster.settle(90_000);
   expect(kinds).toEqual(['firing', 'resolved']);
+});
+
+test('a chat that gets the default routes again hears the end of each warning that it has read', async () => {
+  const cluster = new TestCluster('delivery');
+  const broken = new Set(['a', 'b']);
+  const settingsOf = (isOnDuty: boolean) => ({
+    receivers: [
+      ...['a', 'b'].map((name) => ({ ...webhook(name), default: true })),
+      chat('ops', { default: isOnDuty }),
+    ],
+  });
+  const receivers = new TestReceivers(settingsOf(true));
+  const ends: string[] = [];
+  receivers.answer = ({ receiver, kind, title }) => {
+    if (broken.has(receiver)) return { kind: 'retry', reason: 'HTTP 500' };
+    if (receiver === 'ops' && kind === 'resolved') ends.push(title.replace(/ after .*/, ''));
+    return { kind: 'delivered', detail: '' };
+  };
+  cluster.notify = () => receivers;
+  cluster.appliedNotify = appliedWith(receivers);
+  const leader = await cluster.grow(1);
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(120_000);
+  for (const [isOnDuty, repaired] of [
+    [false, 'a'],
+    [true, 'b'],
+  ] as const) {
+    const notify = JSON.stringify(settingsOf(isOnDuty));
+    await until(
+      cluster,
+      leader.rpc.call('fleet.put', { definitions: [], notify, prune: true, dryRun: false, by: '' }),
+    );
+    await cluster.settle(5_000);
+    broken.delete(repaired);
+    await cluster.settle(70_000);
+  }
+  expect(ends).toEqual(['Receiver a has recovered', 'Receiver b has recovered']);
+});
+
+test('a chat that gets the default routes reads the warning that another one has stood for', async () => {
+  const cluster = new TestCluster('delivery');
+  const settingsOf = (isOnDuty: boolean) => ({
+    receivers: [
+      ...['a', 'b'].map((name) => ({ ...webhook(name), default: true })),
+      chat('ops', { default: isOnDuty }),
+    ],
+  });
+  const receivers = new TestReceivers(settingsOf(false));
+  const titles: string[] = [];
+  receivers.answer = ({ receiver, title }) => {
+    if (receiver !== 'ops') return { kind: 'retry', reason: 'HTTP 500' };
+    titles.push(title);
+    return { kind: 'delivered', detail: '' };
+  };
+  cluster.notify = () => receivers;
+  cluster.appliedNotify = appliedWith(receivers);
+  const leader = await cluster.grow(1);
+  await until(
+    cluster,
+    leader.rpc.call('catalog.write', { body: setCheck('web', 'critical'), idempotencyKey: null }),
+  );
+  await cluster.settle(120_000);
+  const notify = JSON.stringify(settingsOf(true));
+  await until(
+    cluster,
+    leader.rpc.call('fleet.put', { definitions: [], notify, prune: true, dryRun: false, by: '' }),
+  );
+  await cluster.settle(30_000);
+  expect(titles.filter((title) => title === 'b gets no messages')).toHaveLength(1);
 });
 
 test('the other receivers hear of each outage that waits for a broken receiver, and of its end', async () => {
@@ -336,12 +458,7 @@ test('a warning names a waiting outage again when its receiver gets another dest
       .splice(0)
       .flatMap(({ receiver, text }) => (receiver === 'ops' ? [text.match(/^Waiting.*/m)?.[0]] : []));
   cluster.notify = () => receivers;
-  cluster.appliedNotify = {
-    files: () => [],
-    admit: async (resolved) => ({ resolved, secrets: [] }),
-    makeReceiver: (config) => receivers.makeReceiver(config),
-    ping: async () => {},
-  };
+  cluster.appliedNotify = appliedWith(receivers);
   const leader = await cluster.grow(1);
   await until(
     cluster,

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { NotifySettings } from '../../../../proto/schema/notify/settings.ts';
 import { placesOf } from '../../../../server/notify/deliver/places.ts';
+import { missedBy } from '../../../../server/notify/records/missed-alerts.ts';
 import { hasGoneReceiver } from '../../../../server/notify/records/receivers.ts';
 import { membershipOf } from '../../fsm-harness.ts';
 import { Scenario } from '../scenario.ts';
@@ -266,6 +267,34 @@ describe('a receiver with another destination', () => {
     expect(run.listed('disk')).toMatchObject({ notified: [], withheld: { reason: 'acknowledged' } });
   });
 
+  /** `ops` has been told that the disk is flapping. The disk then fails for good, after `change`. */
+  function flapsAndStaysDown(change: NotifySettings): string[] {
+    const run = started(only('a'));
+    for (let n = 0; n < 3; n++) {
+      run.disk('critical', 10);
+      run.disk('passing', 70);
+    }
+    expect(run.sent.splice(0).at(-1)!.kind).toBe('flapping');
+    run.restart(change);
+    run.disk('critical', 300);
+    return run.sent.flatMap(({ receiver, kind }) => (receiver === 'ops' ? kind : []));
+  }
+
+  test('reads there that a problem is flapping', () => {
+    expect(flapsAndStaysDown(only('b'))).toEqual(['flapping', 'firing']);
+  });
+
+  test.each([
+    ['a', ['firing']],
+    ['b', []],
+  ])(
+    'and no route reads that a flapping check keeps failing only where it knows of it: %s',
+    (path, kinds) => {
+      const receivers = [{ ...hook('ops', path), default: false }, hook('relief')];
+      expect(flapsAndStaysDown({ receivers })).toEqual(kinds);
+    },
+  );
+
   const mail = (...to: string[]) => ({
     type: 'email' as const,
     name: 'ops',
@@ -328,6 +357,40 @@ describe('a receiver with another destination', () => {
       ['firing', placesOf(mail('ann@b.c'))],
       ['resolved', undefined],
     ]);
+  });
+});
+
+describe('a problem counts as waiting for a broken receiver', () => {
+  const settingsOf = (paths: Record<string, string>, ...routed: string[]): NotifySettings => ({
+    receivers: ['ops', 'team'].map((name) => hook(name, paths[name])),
+    routes: [{ receiver: routed }],
+  });
+  const missed = (run: Scenario) => missedBy(run.fsm.fsm.state, 'team', ['team'], run.fsm.clusterMs).length;
+
+  test.each([
+    ['not if another one has got it', settingsOf({}, 'team'), 0],
+    ['not if that one gets it at its new destination', settingsOf({ ops: 'new' }, 'ops', 'team'), 0],
+    ['if that one has a new destination and no route', settingsOf({ ops: 'new' }, 'team'), 1],
+  ])('%s', (_, settings, count) => {
+    const run = started(settingsOf({}, 'ops', 'team'));
+    run.answer = ({ receiver }) => (receiver === 'team' ? unreachable() : delivered());
+    run.disk('critical', 10);
+    run.restart(settings);
+    run.seconds(1);
+    expect(missed(run)).toBe(0);
+    run.seconds(20);
+    expect(missed(run)).toBe(count);
+  });
+
+  test('not if it went to its former destination, and is not due at the new one', () => {
+    const run = started(settingsOf({}, 'team'));
+    run.disk('critical', 10);
+    run.write({ kind: 'notify.acknowledge', incident: '', node: 'web', check: 'disk', by: 'ann' });
+    run.seconds(10);
+    run.answer = unreachable;
+    run.restart(settingsOf({ team: 'new' }, 'team'));
+    run.seconds(20);
+    expect(missed(run)).toBe(0);
   });
 });
 
