@@ -8,8 +8,10 @@ export interface Excuse {
    * - `pause`: maintenance mode of a target or cron job that has no end.
    * - `modeAtShutdown`: the maintenance mode that a host had when it stopped.
    * - `plan` and `site`: planned maintenance of the node, and maintenance of its site. Both leave DNS alone.
+   * - `modeWithoutService`: the check `_service_maintenance:`, without the id of a service after the colon. A
+   *   client of Consul's catalog API can register it, and it then takes all instances of its node out of DNS.
    */
-  readonly kind: 'mode' | 'pause' | 'modeAtShutdown' | 'plan' | 'site';
+  readonly kind: 'mode' | 'pause' | 'modeAtShutdown' | 'plan' | 'site' | 'modeWithoutService';
   readonly reason: string;
 }
 
@@ -42,5 +44,8 @@ export function excusesOf(node: MaintenanceFacts, id: string): Excuse[] {
   }
   add('plan', planReason);
   add('site', siteReason);
+  if (modesAtShutdown === undefined)
+    add('modeWithoutService', notPassing.get(serviceMaintenancePrefix)?.notes);
+  else if (id === '') add('modeWithoutService', modesAtShutdown[serviceMaintenancePrefix]);
   return excuses;
 }

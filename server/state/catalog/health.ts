@@ -6,7 +6,7 @@
 import { isMaintenanceId } from '../../../proto/schema/built-in-checks.ts';
 import { type CheckRow, isSite, type NodeRow } from '../../../proto/schema/catalog.ts';
 import { affectsDiscovery } from '../../../proto/schema/check-labels.ts';
-import { serfHealth } from '../../../proto/schema/constants.ts';
+import { serfHealth, serviceMaintenancePrefix } from '../../../proto/schema/constants.ts';
 import { consulStatus } from '../../../proto/schema/consul-status.ts';
 import { type Excuse, excusesOf, type MaintenanceFacts } from './excuses.ts';
 
@@ -46,22 +46,25 @@ export interface View {
 
 export const views = {
   /** The problem of a service counts what DNS returns. Planned maintenance only holds back its message. */
-  problems: { excusedBy: ['mode', 'pause'] },
+  problems: { excusedBy: ['mode', 'pause', 'modeWithoutService'] },
   /** An instance that is still missing when planned maintenance ends must already be a problem. */
   problemsWhenMissing: { excusedBy: ['modeAtShutdown'] },
   /** All hosts of a site may be shut down at once in its closing hours. */
   problemsWhenShutDown: { excusedBy: ['modeAtShutdown', 'site'] },
-  uptime: { excusedBy: ['mode', 'pause', 'plan', 'site'], ignoresSerfHealth: true },
+  uptime: { excusedBy: ['mode', 'pause', 'plan', 'site', 'modeWithoutService'], ignoresSerfHealth: true },
   /** The end of a site's maintenance does not reach a reaped host, whose uptime would stay in maintenance. */
-  uptimeWhenAbsent: { excusedBy: ['modeAtShutdown', 'plan', 'site'], ignoresSiteOfReaped: true },
+  uptimeWhenAbsent: {
+    excusedBy: ['modeAtShutdown', 'plan', 'site', 'modeWithoutService'],
+    ignoresSiteOfReaped: true,
+  },
   /** What a remote host has last reported, for the time in which only its link was down. */
-  uptimeBehindLink: { excusedBy: ['mode', 'pause'], ignoresSerfHealth: true },
+  uptimeBehindLink: { excusedBy: ['mode', 'pause', 'modeWithoutService'], ignoresSerfHealth: true },
   /**
    * A pause says nothing about whether a parent works. A full disk must not hold back all that depends on the
    * services of its host.
    */
   causes: { excusedBy: ['mode', 'modeAtShutdown', 'plan', 'site'], ignoresHostChecks: true },
-  lists: { excusedBy: ['mode', 'pause', 'modeAtShutdown', 'plan', 'site'] },
+  lists: { excusedBy: ['mode', 'pause', 'modeAtShutdown', 'plan', 'site', 'modeWithoutService'] },
 } as const satisfies Record<string, View>;
 
 /** What the checks of one instance, or those of the node itself, have found. */
@@ -150,10 +153,15 @@ function findingsById({ row, notPassing }: HostFacts, view: View): Map<string, F
     }));
     if (consulStatus(check, pendingStatus) === 'critical') findings.blockers.push(check);
     if (check.status !== 'pending') findings.isOnlyPending = false;
-    if (!isMaintenanceId(check.id) && isWorse(check, findings.worst)) findings.worst = check;
+    if (!isMode(check) && isWorse(check, findings.worst)) findings.worst = check;
   }
   for (const { blockers } of all.values()) blockers.sort((a, b) => (a.id < b.id ? -1 : 1));
   return all;
+}
+
+/** Whether a check stands for maintenance mode, and not for a failure. Without a service, its type decides. */
+function isMode({ id, type }: CheckRow): boolean {
+  return id === serviceMaintenancePrefix ? type === 'maintenance' : isMaintenanceId(id);
 }
 
 /** The id breaks a tie, because the order of the checks differs between servers. */

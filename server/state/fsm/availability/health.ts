@@ -41,16 +41,19 @@ type State = HostState & RuledState & Pick<ProblemsState, 'removedInstances'>;
 export function healthOfParts(state: State, row: NodeRow, view: View = views.uptime): PartHealth[] {
   const { catalog } = state;
   const healthOf = healthOn(hostFactsOf(state, row.name), view);
+  const services = catalog.servicesOf(row.name);
   const partOf = (id: string, service: string): PartHealth => {
     const found = healthOf(id);
     const health = countedAs(catalog, row, id, found);
-    // Planned maintenance leaves a healthy instance in DNS, where it keeps its service up if the others fail.
-    const isExcused = found.excuses.some(
-      ({ kind }) => kind !== 'plan' || health !== 'up' || registeredCount(state, service) <= 1,
-    );
+    const isExcused = found.excuses.some(({ kind }) => {
+      // Planned maintenance leaves a healthy instance in DNS, where it keeps its service up if the others fail.
+      if (kind === 'plan') return health !== 'up' || registeredCount(state, service) <= 1;
+      // This kind is about instances, so it says nothing about a host that has none.
+      return kind !== 'modeWithoutService' || row.external || services.length > 0;
+    });
     return { id, service, health: isExcused ? 'maintenance' : health };
   };
-  return [partOf('', ''), ...catalog.servicesOf(row.name).map(({ id, name }) => partOf(id, name))];
+  return [partOf('', ''), ...services.map(({ id, name }) => partOf(id, name))];
 }
 
 /**

@@ -45,7 +45,9 @@ export function maintenanceReason(
   node: string,
   service: string,
 ): string | undefined {
-  return excusesOf(maintenanceFactsOf(state, node), service)[0]?.reason;
+  const excuses = excusesOf(maintenanceFactsOf(state, node), service);
+  // Nobody would notice that such a check suppresses all notifications of its node.
+  return excuses.find(({ kind }) => kind !== 'modeWithoutService')?.reason;
 }
 
 export function maintenanceFactsOf(state: MaintenanceState, node: string): MaintenanceFacts {

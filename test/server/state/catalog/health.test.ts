@@ -74,6 +74,11 @@ test.each<[string, HostFacts, string]>([
     'problemsWhenMissing problemsWhenShutDown uptimeWhenAbsent causes lists',
   ],
   [
+    'a maintenance check that names no service',
+    hostOf([['_service_maintenance:', 'critical']]),
+    'problems uptime uptimeWhenAbsent uptimeBehindLink lists',
+  ],
+  [
     'the maintenance of another instance',
     hostOf([['_service_maintenance:b', 'critical', { serviceId: 'b' }]]),
     '',
