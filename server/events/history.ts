@@ -6,10 +6,10 @@ import type { HistoryAnswer, HistoryQuery, HistorySpan } from '../../proto/rpc/r
 import type { Clock } from '../../proto/runtime/host.ts';
 import { runSliced } from '../../proto/runtime/slices/scheduler.ts';
 import { isSite } from '../../proto/schema/catalog.ts';
-import type { Catalog } from '../state/catalog/catalog.ts';
 import { type Now, readAvailability } from '../state/fsm/availability/read.ts';
 import type { AvailabilityState } from '../state/fsm/availability/state.ts';
 import { type HourMark, hourMs } from '../state/fsm/core-state.ts';
+import { type EstimatesState, estimateOf } from '../state/fsm/estimates.ts';
 import type { Gap } from '../state/fsm/offset-gaps.ts';
 import { EventIndex, type IndexSource } from './event-index.ts';
 import type { IndexFiles } from './index-files.ts';
@@ -27,10 +27,10 @@ export interface HistoryPorts {
   readonly files?: IndexFiles;
   readonly clock: Clock;
   now(): Now;
-  state(): AvailabilityState & {
-    readonly catalog: Catalog;
-    readonly events: { readonly gaps: readonly Gap[]; readonly hours: readonly HourMark[] };
-  };
+  state(): AvailabilityState &
+    EstimatesState & {
+      readonly events: { readonly gaps: readonly Gap[]; readonly hours: readonly HourMark[] };
+    };
 }
 
 /**
@@ -85,7 +85,7 @@ export class History {
     const { spans, statusSinceWallMs, ...uptime } =
       query.check === '' ? this.#ofNode(query, own!) : this.#ofCheck(query, own!, ofNode!, untilWallMs);
     return {
-      spans: await this.#shown(spans, present, access),
+      spans: await this.#shown(query.node, spans, present, access),
       ...uptime,
       untilWallMs,
       statusSinceWallMs,
@@ -231,24 +231,35 @@ export class History {
     return { status: row.status, sinceWallMs: Date.parse(row.lastChange), output: row.output };
   }
 
-  async #shown(spans: readonly Span[], present: Present | null, access: Access): Promise<HistorySpan[]> {
+  async #shown(
+    node: string,
+    spans: readonly Span[],
+    present: Present | null,
+    access: Access,
+  ): Promise<HistorySpan[]> {
     const firstShown = Math.max(0, spans.length - spansMax);
     const firstTold = spans.length - outputsMax;
     const shown: HistorySpan[] = [];
     for (let at = firstShown; at < spans.length; at++) {
       const span = spans[at]!;
       const next = spans[at + 1];
-      let output = '';
-      if (span.offset !== 0 && at >= firstTold) output = await this.#output(span.offset, access);
-      else if (next === undefined && span.status === present?.status) output = present.output;
-      shown.push({ ...span, toWallMs: next?.fromWallMs ?? null, output });
+      const hasEvent = span.offset !== 0 && at >= firstTold;
+      const event = hasEvent ? await this.index.event(span.offset) : null;
+      let output = event !== null && canReadEvent(access, event) ? event.Output : '';
+      if (!hasEvent && next === undefined && span.status === present?.status) output = present.output;
+      // A check becomes unknown with the failure of its host, and has no event for that.
+      const estimate =
+        span.status === 'unknown'
+          ? estimateOf(this.#ports.state(), { node, check: '' }, span.fromWallMs)
+          : event?.Estimate;
+      shown.push({
+        ...span,
+        ...(estimate && { isEstimated: true }),
+        toWallMs: next?.fromWallMs ?? null,
+        output,
+      });
     }
     return shown;
-  }
-
-  async #output(offset: number, access: Access): Promise<string> {
-    const event = await this.index.event(offset);
-    return event !== null && canReadEvent(access, event) ? event.Output : '';
   }
 }
 

@@ -1,5 +1,6 @@
 /** Prints the history of a node, service or check: a summary, a timeline and a table of status changes. */
 
+import { about } from '../../../proto/schema/event-time.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { causeOf } from '../../../proto/wording/check-output.ts';
 import type { ApiHistory } from '../../api/http/events/history-schemas.ts';
@@ -35,21 +36,25 @@ export function formatHistory(history: ShownHistory, spansShown: number, display
   const name = stripControlChars(history.Service ?? (Check === '' ? Node : `${Node}/${Check}`));
   const changes = Changes === 1 ? '1 change' : `${Changes} changes`;
   const lines = [
-    `${name}: ${stripControlChars(statusText(history.Status))}${history.StatusSince === '' ? '' : ` since ${timeOrAge(history.StatusSince, display)}`}`,
+    `${name}: ${stripControlChars(statusText(history.Status))}${history.StatusSince === '' ? '' : ` since ${sinceText(history, display)}`}`,
     `${timeOrAge(Since, display)}  ${changes}, up ${history.Estimated ? 'about ' : ''}${formatUptime(Uptime)}${Truncated ? ', the event log does not reach back to the start' : ''}`,
     `[${timeline(history)}] ${isTerminal(display) ? 'now' : Until}`,
     ...leaderlessLines(history).flatMap((line) => wrap(line, display.columns)),
     '',
   ];
   const newest = spansShown === 0 ? [] : Spans.slice(-spansShown);
-  const rows = newest.map((span) => [
-    timeOrAge(span.From, display),
+  const rows = newest.map((span, at) => [
+    about(span.FromEstimated) + timeOrAge(span.From, display),
     statusText(span.Status),
-    durationText(span.Seconds * 1_000, 'exact'),
+    about(span.FromEstimated || newest[at + 1]?.FromEstimated) + durationText(span.Seconds * 1_000, 'exact'),
     span.Offset === 0 ? '' : String(span.Offset),
     causeOf(span.Output),
   ]);
   return `${lines.join('\n')}${formatTable(['From', 'Status', 'For', 'Event', 'Output'], rows, { display, optional: ['Event'] })}`;
+}
+
+function sinceText({ StatusSince, Spans }: ApiHistory, display: Display): string {
+  return about(Spans.at(-1)?.FromEstimated) + timeOrAge(StatusSince, display);
 }
 
 function leaderlessLines({ Leaderless }: ApiHistory): string[] {
@@ -62,15 +67,13 @@ function leaderlessLines({ Leaderless }: ApiHistory): string[] {
 }
 
 /** Returns the table cells that summarize one history. */
-export function summaryRow(
-  { Node, Check, Status, StatusSince, Changes, Uptime }: ApiHistory,
-  display: Display,
-): string[] {
+export function summaryRow(history: ApiHistory, display: Display): string[] {
+  const { Node, Check, Status, Changes, Uptime } = history;
   return [
     Node,
     Check,
     statusText(Status),
-    timeOrAge(StatusSince, display),
+    sinceText(history, display),
     String(Changes),
     formatUptime(Uptime),
   ];

@@ -5,6 +5,7 @@
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { about } from '../../../proto/schema/event-time.ts';
 import type { Availability } from '../../../proto/schema/status-page.ts';
 import { durationText } from '../../../proto/time/duration.ts';
 import { Calendar } from '../../../proto/time/period.ts';
@@ -182,7 +183,7 @@ function Changes({ history }: { history: ApiHistory }) {
             <li key={`${span.Offset} ${span.From}`}>
               <Status status={span.Status} />
               <span>
-                {span.Offset === 0 ? 'before ' : ''}
+                {about(span.FromEstimated) || (span.Offset === 0 ? 'before ' : '')}
                 {formatTime(fromWallMs, untilWallMs)}
                 <span class="quiet">
                   {' '}

@@ -139,6 +139,8 @@ export type HistoryQuery = Readonly<z.infer<typeof historyQuery>>;
 export interface HistorySpan {
   readonly status: string;
   readonly fromWallMs: number;
+  /** Set if `fromWallMs` is an estimate, because nobody saw the host go down. */
+  readonly isEstimated?: boolean;
   readonly toWallMs: number | null;
   /** Offset of the event that started this span, or 0 if it is unknown. */
   readonly offset: number;

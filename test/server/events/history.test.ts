@@ -260,3 +260,15 @@ test('a check is unknown, not passing, while its node is failed', async () => {
     knownMs: 1_000,
   });
 });
+
+test.each([
+  ['', 'failed'],
+  ['http', 'unknown'],
+])('the history of "%s" says that the time of an unseen failure is an estimate', async (check, expected) => {
+  const harness = flapping();
+  const estimate = { earliestWallMs: harness.wallMs, latestWallMs: harness.wallMs + 1_000 };
+  harness.commit({ kind: 'node.failed', node: 'web-1', life: 2, evidence: null, estimate });
+  const { spans } = await historyOf(harness)({ check });
+  expect(spans.filter(({ isEstimated }) => isEstimated)).toEqual([spans.at(-1)]);
+  expect(spans.at(-1)!.status).toBe(expected);
+});

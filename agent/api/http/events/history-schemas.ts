@@ -8,6 +8,10 @@ export { availability } from '../../../../proto/schema/status-page.ts';
 const span = z.object({
   Status: text,
   From: text,
+  FromEstimated: z
+    .boolean()
+    .optional()
+    .describe('True if `From` is an estimate, because nobody saw the host go down.'),
   To: text,
   Seconds: z.number(),
   Offset: count,

@@ -154,6 +154,7 @@ function historyJson(
     Spans: spans.map((span) => ({
       Status: span.status,
       From: isoTime(span.fromWallMs),
+      ...(span.isEstimated && { FromEstimated: true }),
       To: isoTime(span.toWallMs),
       Seconds: Math.max(0, (span.toWallMs ?? untilWallMs) - span.fromWallMs) / 1000,
       Offset: span.offset,

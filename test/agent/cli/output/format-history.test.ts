@@ -66,3 +66,14 @@ test('a history has the times without a leader', () => {
     'The servers had no leader from 2026-11-22T02:10:00.000Z to 2026-11-22T02:12:00.000Z: failures in that time may be missing.',
   );
 });
+
+test('an estimated time is marked, and so are the lengths that depend on it', () => {
+  const past = hour([0, 'alive'], [30, 'failed']);
+  const text = formatHistory(
+    { ...past, Spans: [past.Spans[0]!, { ...past.Spans[1]!, FromEstimated: true }] },
+    20,
+  );
+  expect(text).toContain('failed since about 2026-11-22T02:30:00.000Z');
+  expect(text).toMatch(/\n2026-11-22T02:00:00.000Z +alive +about 30 min/);
+  expect(text).toMatch(/\nabout 2026-11-22T02:30:00.000Z +failed +about 30 min/);
+});
