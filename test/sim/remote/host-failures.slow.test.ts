@@ -119,6 +119,8 @@ test('8: a host that dies while the only server is off fails failed_after after 
   await run(80_000);
   expect(observer.logged(/^node\.\w+ r/)).toEqual(['node.failed r1']);
   expect(observer.event('node.failed r1').seconds).toEqual(between(59, 65));
+  const { Earliest = '', Latest = '' } = observer.event('node.failed r1').Estimate ?? {};
+  expect(Date.parse(Latest) - Date.parse(Earliest)).toBeGreaterThan(3 * minuteMs);
 });
 
 test('8: a host that dies during an election fails at most failed_after after it', async () => {

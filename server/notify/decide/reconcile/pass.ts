@@ -49,6 +49,12 @@ export interface Known extends Pick<Notified, 'records' | 'flap'> {
 /** The function of `reasons/list.ts`. The caller passes it in, because the reasons import this file. */
 type SuppressionOf = (pass: Pass, problem: Problem) => Suppression | null;
 
+/**
+ * After an absence of the servers, the agents connect again within about this time, and in any order. The first
+ * one to report a recovery need not have been the first to recover, and another may still report a failure.
+ */
+const lateReportsMs = 10_000;
+
 export class Pass {
   readonly input: ReconcileInput;
   readonly now: Now;
@@ -145,10 +151,23 @@ export class Pass {
   }
 
   #current(stored: StoredProblem): Problem {
-    const problem = this.#problems.get(stored) ?? problemAt(this.input.state, stored, this.now);
-    this.#problems.set(stored, problem);
+    const isEndHeld = this.#awaitsReports(stored);
+    const problem = this.#problems.getOrInsertComputed(stored, () => {
+      const found = problemAt(this.input.state, stored, this.now);
+      return isEndHeld ? { ...found, ended: null, paused: 'pending' } : found;
+    });
     if (problem.isStarting && isRow(stored)) this.hasReached(endClusterMsOf(stored.start));
     return problem;
+  }
+
+  /**
+   * Whether a service on several hosts has recovered by a late report, and the other hosts may still correct
+   * that. Its problem counts as paused meanwhile, because an event or a notification cannot be changed later.
+   */
+  #awaitsReports(stored: StoredProblem): boolean {
+    if (!isRow(stored) || !stored.isLate || stored.ended?.status !== 'passing') return false;
+    if (stored.subject.nodes?.length === 1 || this.input.state.earlierProblems.has(stored.id)) return false;
+    return !this.hasReached(stored.countedClusterMs + lateReportsMs);
   }
 
   record(id: string): ProblemRecord | undefined {

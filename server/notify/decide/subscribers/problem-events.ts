@@ -93,9 +93,8 @@ export function counts(pass: Pass, problem: Problem): boolean {
   if (problem.isStarting || pass.suppression(problem)?.kind === 'start_period') return false;
   const leftMs = mayFailInDeployment(problem) ? stoppingMs - (problem.failingMs - problem.earlierMs) : 0;
   if (problem.ended === null && problem.paused === '') return pass.hasReached(pass.now.clusterMs + leftMs);
-  // The times of a whole service are those at which the servers learned of its changes. After an election, a
-  // service that is no longer failing may therefore seem to have failed for much longer than it did. Its
-  // checks have the real times.
+  // After an election, the agents report in any order. A service that is no longer failing may therefore have
+  // seemed to lack instances although it never did. Its checks have their own problems.
   return leftMs <= 0 && problem.kind !== 'service';
 }
 

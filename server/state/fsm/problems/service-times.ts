@@ -51,6 +51,16 @@ export function causeOf(
   return wallMs < beforeWallMs ? { wallMs, isLate: lateMs(events[0]!) > 0 } : undefined;
 }
 
+/** Whether the command reports that an instance of the service failed before `wallMs`. */
+export function reportsFailureBefore(change: ProblemChange, name: string, wallMs: number): boolean {
+  return change.events.some(
+    (event) =>
+      (event.To === 'critical' || event.To === 'failed') &&
+      concerns(change, event, name) &&
+      wallMsOf(change, event) < wallMs,
+  );
+}
+
 /** A command that changes a service and has observed times is about one host, which has an instance of it. */
 function concerns({ catalog }: ProblemChange, event: HealthEvent, name: string): boolean {
   const { Kind, Node, ServiceName, Check } = event;

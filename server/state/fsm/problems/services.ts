@@ -18,7 +18,7 @@ import { end, type Moment, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';
 import { hasEnoughInstances, type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
 import { failWithStartPeriod } from './service-start-period.ts';
-import { causeOf } from './service-times.ts';
+import { causeOf, reportsFailureBefore } from './service-times.ts';
 import { counted, isFailing, type ProblemChange, type ProblemRow } from './state.ts';
 import { serviceSubject } from './subject.ts';
 
@@ -51,7 +51,7 @@ export function isRebooting({ blockers }: Instance): boolean {
 export function updateService(change: ProblemChange, name: string): void {
   const { state } = change;
   const stored = state.problems.get('')?.get(name);
-  const known = stored && withEarlierCause(change, stored);
+  const known = stored && withCorrectedTime(change, stored);
   // The usual case: the service is no problem, and one instance in service discovery is enough for it.
   if (known?.ended !== null && hasEnoughInstances(change, name)) return;
   const instances = instancesOf(change, name);
@@ -87,9 +87,9 @@ export function updateService(change: ProblemChange, name: string): void {
   const wallMs = cause && Math.min(change.wallMs, Math.max(cause.wallMs, known ? lastTurnWallMs(known) : 0));
   if (minimums.size > 0 && hasTurned) {
     const [From, To] = isBad ? ['passing', 'critical'] : ['critical', 'passing'];
-    const estimate =
-      wallMs && isBad ? estimateOf(state, { node: '', check: '', serviceName: name }, wallMs) : undefined;
-    const observed = wallMs && { ObservedAt: isoTime(wallMs), ...estimateFields(estimate, wallMs) };
+    const subject = { node: '', check: '', serviceName: name };
+    const turnedWallMs = wallMs ?? change.wallMs;
+    const estimate = isBad ? estimateOf(state, subject, turnedWallMs) : undefined;
     change.emit({
       Kind: 'service.changed',
       Service: name,
@@ -97,7 +97,8 @@ export function updateService(change: ProblemChange, name: string): void {
       From,
       To,
       Output: summary,
-      ...observed,
+      ...(wallMs && { ObservedAt: isoTime(wallMs) }),
+      ...estimateFields(estimate, turnedWallMs),
     });
   }
   const at = { ...momentOf(change), ...(wallMs && { wallMs }) };
@@ -115,15 +116,17 @@ function lastTurnWallMs({ ended, reopenedWallMs, sinceWallMs }: ProblemRow): num
 }
 
 /**
- * Moves the beginning or the end of a problem back if a further late report shows that it was earlier. For
- * example, the first agent to report a recovery need not have been the first to recover. Returns the problem.
+ * Corrects the beginning or the end of a problem after a further late report. For example, the first agent to
+ * report a recovery need not have been the first to recover. Returns the problem.
  */
-function withEarlierCause(change: ProblemChange, row: ProblemRow): ProblemRow {
+function withCorrectedTime(change: ProblemChange, row: ProblemRow): ProblemRow {
   const { serviceName: name } = row.subject;
   const { ended } = row;
   const isFirstFailure = isFailing(row) && row.reopenedWallMs === undefined;
   if (!row.isLate || !(isFirstFailure || ended?.status === 'passing')) return row;
-  const cause = causeOf(change, name, lastTurnWallMs(row), () => {
+  // The end was later if it has counted on an instance that had already failed.
+  const mayBeLater = ended !== null && reportsFailureBefore(change, name, ended.atWallMs);
+  const cause = causeOf(change, name, mayBeLater ? change.wallMs : lastTurnWallMs(row), () => {
     const instances = instancesOf(change, name);
     if (instances === undefined) return undefined;
     const { up, down, minimums } = instances;

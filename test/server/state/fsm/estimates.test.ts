@@ -54,6 +54,35 @@ test('the length of an absence that began with an unseen crash is an estimate', 
   ]);
 });
 
+test('a service with min_passing shares the estimate of its host', () => {
+  const run = new Scenario();
+  run.instance('shop', 'passing', 'web', { minPassing: 1 });
+  run.seconds(600);
+  run.write(silenceOf(run.fsm));
+  const [ofHost, ofService] = ['node.failed', 'service.changed'].map(
+    (kind) => run.fsm.log.findLast(({ Kind }) => Kind === kind)!,
+  );
+  expect(ofHost!.Estimate).toBeDefined();
+  expect(ofService).toMatchObject({ ObservedAt: ofHost!.ObservedAt, Estimate: ofHost!.Estimate });
+});
+
+test('a site shares the estimate of its hosts', () => {
+  const run = new Scenario();
+  run.fleet.addHost('till', { site: 'shop-1' });
+  run.seconds(600);
+  const estimate = { earliestWallMs: run.fsm.wallMs - 300_000, latestWallMs: run.fsm.wallMs };
+  run.write({
+    kind: 'link.failed',
+    link: 'site',
+    hosts: [{ node: 'till', life: 1, evidence: null, estimate }],
+  });
+  run.seconds(120);
+  expect(run.fsm.log.filter(({ Estimate }) => Estimate).map(({ Kind, Node }) => `${Kind} ${Node}`)).toEqual(
+    expect.arrayContaining(['node.failed shop-1', 'node.failed till', 'problem.opened shop-1']),
+  );
+  expect(run.sent.map((queued) => run.render(queued).text)).toEqual([expect.stringContaining('ince about ')]);
+});
+
 test('an observed failure has no estimate', () => {
   const { kinds, texts } = play(() => ({ kind: 'node.failed', node: 'web', life: 1, evidence: null }));
   expect(kinds).toEqual([]);

@@ -84,15 +84,21 @@ function judgeTimeline(
   const shownOf = (atS: number): number =>
     subject.kind === 'website of the server' && contains(absence, atS) ? absence.toS : atS;
   const expectedS = truth === undefined ? [] : [shownOf(truth.fromS), shownOf(truth.toS)];
-  // The problem of a service counts only the instances that are still down when the servers hear of the last one.
+  // The problem of a service counts only the instances that are down according to the reports so far. With
+  // `min_passing`, another instance can take the place of one that has recovered in the absence.
   const isHandedOver =
+    isWhole &&
     subject.minPassing !== undefined &&
     failures.some(({ fromS }) => contains(absence, fromS)) &&
     failures.some(({ toS }) => contains(absence, toS));
-  const mayBeShorter = isWhole && (isHandedOver || failures.some(isInside));
+  const mayMove = (atS: number, at: number): boolean =>
+    isHandedOver &&
+    (at === 0 || failures.some(isInside)) &&
+    [atS, expectedS[at]!].every((eachS) => contains(absence, eachS)) &&
+    expectedS[0]! <= atS &&
+    atS <= expectedS[1]!;
   const fits = ({ atS, isEnd }: (typeof shown)[number], at: number): boolean =>
-    isEnd === (at === 1) &&
-    (atS === expectedS[at] || (mayBeShorter && expectedS[0]! <= atS && atS <= expectedS[1]!));
+    isEnd === (at === 1) && (atS === expectedS[at] || mayMove(atS, at));
   const what = isWhole ? 'as a whole' : `number ${instance}`;
   if (shown.length !== expectedS.length || !shown.every(fits))
     add(`${what} has a problem at [${expectedS}], but the timeline says [${shown.map(({ atS }) => atS)}]`);

@@ -78,7 +78,12 @@ export function playAbsences(absences: readonly Absence[]): Observed {
     run.write({ kind: 'leader.elected', node: 's1', nodeId: 'id-s1', term: term + 2, leaderlessSinceWallMs });
     run.restart();
     const kept = turns.filter(({ atS }) => fromS < atS && atS < toS);
-    for (const reporter of reporters) report(kept.filter(({ instance }) => instance === reporter));
+    report(kept.filter(({ subject }) => subject.kind !== 'service'));
+    // The leader acts on each report before the next one arrives.
+    for (const reporter of reporters) {
+      report(kept.filter(({ subject, instance }) => subject.kind === 'service' && instance === reporter));
+      run.seconds(1);
+    }
     playLive(turns.filter(({ atS }) => atS > toS));
     runUntil(toS + 1_500);
   }
