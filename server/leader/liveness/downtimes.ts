@@ -174,6 +174,28 @@ export function explainReturn(
   return reason.Absence === undefined ? null : reason;
 }
 
+/**
+ * Returns when the agent of a returning node has started again, if that was while the servers had no leader.
+ * `evidence` is the result of `explainReturn`.
+ */
+export function unseenReturnWallMs(
+  log: Log,
+  node: string,
+  { gaps }: RunReport,
+  evidence: AbsenceEvidence,
+  wallMs: number,
+): number | undefined {
+  const untilAgoMs = gaps.at(-1)?.untilAgoMs ?? 0;
+  if (evidence.Absence === 'unreachable' || untilAgoMs < lateExitMs || !mayStateDurations(log, wallMs))
+    return undefined;
+  const startedWallMs = wallMsOf(untilAgoMs, wallMs);
+  const goneWallMs = log.nodeExits.get(node)?.current?.goneWallMs ?? wallMs;
+  const wasLeaderless = log.leaderless.some(
+    ([lostWallMs, electedWallMs]) => lostWallMs <= startedWallMs && startedWallMs < electedWallMs,
+  );
+  return wasLeaderless && goneWallMs < startedWallMs ? startedWallMs : undefined;
+}
+
 function isOrderlyStop({ reason }: Downtime): boolean {
   return reason === 'agent_restarted' || reason === 'host_rebooted';
 }

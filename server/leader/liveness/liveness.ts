@@ -28,7 +28,7 @@ import { admitName } from './admit.ts';
 import { ClientReports } from './client-reports.ts';
 import { ClosedPorts } from './closed-ports.ts';
 import type { LivenessContext } from './context.ts';
-import { absenceCommand, explainReturn } from './downtimes.ts';
+import { absenceCommand, explainReturn, unseenReturnWallMs } from './downtimes.ts';
 import { type Facts, lastCallMs, needsOwnAgent } from './facts.ts';
 import { NodeTracker } from './node-tracker.ts';
 import { aged, isOwnLeave, observationOf } from './observation.ts';
@@ -420,7 +420,9 @@ export class Liveness {
     if (report === null || !isElectionLogged())
       return clock.nowMs() - (tracker.askedWhyMs ?? 0) < reasonWaitMs ? null : command;
     const evidence = explainReturn(state(), node, report, clock.wallMs());
-    return evidence === null ? command : { ...command, evidence: { ...evidence } };
+    if (evidence === null) return command;
+    const observedWallMs = unseenReturnWallMs(state(), node, report, evidence, clock.wallMs());
+    return { ...command, evidence: { ...evidence }, ...(observedWallMs !== undefined && { observedWallMs }) };
   }
 
   /** The two queues take turns, because false gossip can keep either queue full. */

@@ -1,6 +1,7 @@
 /**
- * From level 9 on, the absence of a host says whether its start is an estimate, and the check `serfHealth` has
- * the time at which the change was observed. Before, that check had the time at which the change was logged.
+ * From level 9 on, the absence of a host says whether its start is an estimate. The check `serfHealth` and the
+ * return of a host have the time at which the change was observed. Before, they had the time at which it was
+ * logged.
  */
 
 import { dateAbsence, observedTime } from '../fsm/catalog/nodes.ts';

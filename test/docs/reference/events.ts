@@ -114,7 +114,7 @@ const causes: Readonly<Record<EventCause, string>> = {
   raft: 'An election, or a change of the Raft configuration.',
   cascade:
     'The check, service or maintenance has come, gone or changed together with its node or service, which has an event of its own.',
-  late: 'A node failed, left or returned while the servers had no leader, or the servers have learned late that the problem of a service began or ended. Other late events keep their cause. `ObservedAt` says when it happened.',
+  late: 'A node failed or left while the servers had no leader, and may also have returned in that time. Or the servers have learned late that the problem of a service began or ended. Other late events keep their cause. `ObservedAt` says when it happened.',
 };
 
 const copySection = [

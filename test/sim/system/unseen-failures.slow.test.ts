@@ -93,3 +93,21 @@ test('an agent that another one saw go has an observed time, and a closed port a
   expect(failed).toMatchObject({ Cause: 'late', Evidence: { Reason: 'refused' } });
   expect(failed.Estimate).toBeUndefined();
 });
+
+test('an agent that returns while the server is down has recovered at that time', async () => {
+  const { system, clock, newest } = await start(1, 1);
+  const [server, client] = system.hosts as [SystemHost, SystemHost];
+  client.end('kill');
+  await clock.settleFor(30_000);
+  server.end('kill');
+  await clock.settleFor(30_000);
+  const startedWallMs = wallStartMs + clock.nowMs();
+  client.start();
+  await clock.settleFor(90_000);
+  server.start();
+  await clock.settleFor(40_000);
+  const lateMs = timeOf(newest('node.recovered', client.name)) - startedWallMs;
+  // An agent that finds no server waits a few seconds before its run begins.
+  expect(lateMs).toBeGreaterThanOrEqual(0);
+  expect(lateMs).toBeLessThan(10_000);
+});

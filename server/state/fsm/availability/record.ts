@@ -11,7 +11,9 @@ import type { CatalogChanges } from '../../catalog/catalog.ts';
 import { views } from '../../catalog/health.ts';
 import { forgetCauses } from '../causes/declared.ts';
 import type { Change } from '../change.ts';
+import { estimateOf } from '../estimates.ts';
 import { ruleOf } from '../former-rules.ts';
+import { momentOf } from '../problems/lifecycle.ts';
 import { isDownAfterRemoval } from '../problems/removed-instances.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { type AppliedTargets, affectedDependents, healthGivenParents } from './failed-parents.ts';
@@ -304,13 +306,25 @@ function afterReturn(change: RecordChange, node: string, known: CountedNode): Co
   if (returned === undefined) return known;
   const parts = known.parts.map((part): Part => {
     const [fromRecordedMs, before] = part.changes.at(-1)!;
-    const absentMs = timeOf(change).nowRecordedMs - fromRecordedMs;
+    const absentMs = recordedOf(change, momentOf(change, returned).wallMs) - fromRecordedMs;
     if (before !== 'failed' || part.changes.at(-2)?.[1] === 'down' || !isShortRestart(returned, absentMs))
       return part;
     return correctLast(change, node, part, 'unknown');
   });
-  const isRemote = returned.Kind === 'node.recovered' && isBehindLink(change, node);
-  return { ...known, parts: isRemote ? afterRemoteReturn(change, returned, parts) : parts };
+  const wasLoggedLate =
+    returned.Kind === 'node.recovered' && (isBehindLink(change, node) || wasOffUnseen(change, returned));
+  return { ...known, parts: wasLoggedLate ? withRealStart(change, returned, parts) : parts };
+}
+
+/**
+ * Whether a host that has returned went down while the servers were down too. They have logged its failure only
+ * when they stopped waiting for it.
+ */
+function wasOffUnseen({ state }: RecordChange, { Node, Evidence }: HealthEvent): boolean {
+  const exit = state.nodeExits.get(Node);
+  const absence = exit?.current ?? exit?.past[0];
+  const estimate = absence && estimateOf(state, { node: Node, check: '' }, absence.goneWallMs);
+  return estimate !== undefined && (Evidence as AbsenceEvidence | null)?.Absence !== 'unreachable';
 }
 
 /** Whether the node is a remote host or a site. */
@@ -319,17 +333,15 @@ function isBehindLink({ catalog }: RecordChange, node: string): boolean {
 }
 
 /**
- * Lets the down time of a remote host or site begin when its absence did, as in the notification of its
- * recovery. If only the link was down, the instances get their last known health back for that time, and the
- * journal of the host then adds what has changed.
+ * Lets the down time of a host or site begin when its absence did, as in the notification of its recovery. If
+ * only the link of a remote host was down, the instances get their last known health back for that time, and
+ * the journal of the host then adds what has changed.
  */
-function afterRemoteReturn(
-  change: RecordChange,
-  { Node: node, Evidence }: HealthEvent,
-  parts: Part[],
-): Part[] {
+function withRealStart(change: RecordChange, returned: HealthEvent, parts: Part[]): Part[] {
+  const { Node: node, Evidence } = returned;
   const { Absence, AbsentMs = 0 } = (Evidence ?? {}) as AbsenceEvidence;
-  const goneRecordedMs = Math.min(recordedOf(change, change.wallMs - AbsentMs), parts[0]!.changes.at(-1)![0]);
+  const goneWallMs = momentOf(change, returned).wallMs - AbsentMs;
+  const goneRecordedMs = Math.min(recordedOf(change, goneWallMs), parts[0]!.changes.at(-1)![0]);
   const running =
     Absence === 'unreachable'
       ? healthOfParts(change.state, change.catalog.node(node)!, views.uptimeBehindLink)

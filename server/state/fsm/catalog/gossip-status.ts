@@ -32,6 +32,8 @@ export const nodeAliveBody = z.object({
   identity: agentIdentity,
   incarnation: count,
   evidence: eventEvidence.optional(),
+  /** When the agent started again, if the servers had no leader then. In Unix milliseconds. */
+  observedWallMs: unixMs.optional(),
 });
 
 /**
@@ -55,10 +57,10 @@ export function applyNodeAlive(
       meta: ofAgent.meta ?? {},
       settings: ofAgent.settings,
     },
-    body.evidence,
+    body,
   );
   if ('error' in admitted) return admitted;
-  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted, body.evidence);
+  const row = admitted.state === 'alive' ? admitted : rejoinNode(change, admitted, body);
   if (row.incarnation !== body.incarnation) change.catalog.noteIncarnation(row.name, body.incarnation);
   return {};
 }

@@ -31,6 +31,12 @@ export const aliveOutput = 'Agent alive and reachable';
 export const failedOutput = 'Agent not live or unreachable';
 export const leftOutput = 'Agent left the cluster';
 
+/** What the leader knows about the return of a node: why it was gone, and when it came back if that was earlier. */
+interface Return {
+  readonly evidence?: HealthEvent['Evidence'] | undefined;
+  readonly observedWallMs?: number | undefined;
+}
+
 /** Returns why an agent may not write under this node name and id, or null if it may. */
 export function identityRefusal(
   state: Change<RevokedNames>['state'],
@@ -74,7 +80,7 @@ export function identityRefusal(
 export function upsertAgentNode(
   change: Change<RevokedNames & ProblemsState>,
   identity: AgentIdentity,
-  evidence: HealthEvent['Evidence'] = null,
+  returned: Return = {},
 ): NodeRow | { error: CommandError } {
   const { catalog } = change;
   const refusal = identityRefusal(change.state, { identity });
@@ -104,7 +110,7 @@ export function upsertAgentNode(
       createIndex: row?.createIndex ?? change.index,
       modifyIndex: change.index,
     },
-    evidence,
+    returned,
   );
 }
 
@@ -122,11 +128,7 @@ export function appliedNodeError({ name, appliedAs }: NodeRow): { error: Command
 }
 
 /** Marks a failed or left node as alive again, and increments its `life` counter. */
-export function rejoinNode(
-  change: Change<ProblemsState>,
-  row: NodeRow,
-  evidence: HealthEvent['Evidence'] = null,
-): NodeRow {
+export function rejoinNode(change: Change<ProblemsState>, row: NodeRow, returned: Return): NodeRow {
   return comeAlive(
     change,
     row,
@@ -136,7 +138,7 @@ export function rejoinNode(
       life: row.life + 1,
       modifyIndex: change.index,
     },
-    evidence,
+    returned,
   );
 }
 
@@ -190,7 +192,7 @@ export function updateSerfHealth(
   writeCheck(change, row, 'newest', ruleOf(change.state, observedTime)(observedWallMs));
 }
 
-/** Returns the `lastChange` of `serfHealth`, or '' for the time of the command. */
+/** Returns the time of a node's change that is logged late, or '' for the time of the command. */
 export function observedTime(observedWallMs: number | undefined): string {
   return isoTime(observedWallMs ?? null);
 }
@@ -210,7 +212,7 @@ function comeAlive(
   change: Change<ProblemsState>,
   before: NodeRow | undefined,
   row: NodeRow,
-  evidence: HealthEvent['Evidence'],
+  { evidence = null, observedWallMs }: Return,
 ): NodeRow {
   change.catalog.putNode(row);
   change.emit({
@@ -219,10 +221,11 @@ function comeAlive(
     From: before?.state ?? '',
     To: 'alive',
     Cause: 'join',
+    ObservedAt: ruleOf(change.state, observedTime)(observedWallMs),
     ...returnFields(change.state, evidence),
     Life: row.life,
   });
-  updateSerfHealth(change, row.name, 'passing', aliveOutput);
+  updateSerfHealth(change, row.name, 'passing', aliveOutput, observedWallMs);
   putConsulService(change, row.id);
   if (before === undefined || before.id === row.id) resumeMaintenance(change, row.name);
   return row;

@@ -151,7 +151,7 @@ export function onNodeEvent(change: Change<ProblemsState & GoneNodes>, event: He
         put(change, { ...own, output: storedOutput(output) });
       return;
     case 'node.joined':
-    case 'node.recovered':
+    case 'node.recovered': {
       state.absentNodes.delete(node);
       state.retiringNodes.delete(node);
       if (isSite(catalog.node(node))) {
@@ -161,9 +161,20 @@ export function onNodeEvent(change: Change<ProblemsState & GoneNodes>, event: He
       }
       // End the problem of the node. The output of the event says why the host was gone, and becomes the text
       // of the recovery notification.
-      end(change, own && withRealStart(own, event, at.wallMs), at, 'alive', output);
-      resumeChecks(change, node, at);
+      // The cluster time leaves out a stop of all servers. So for a host that has returned during that stop, only
+      // the stated time moves back, and the delays and start periods count until the command.
+      const logged =
+        event.Cause === 'late' ? at : { ...at, wallMs: change.wallMs, clusterMs: state.clusterMs };
+      end(
+        change,
+        own && withRealStart(own, event, at.wallMs),
+        { ...logged, wallMs: at.wallMs },
+        'alive',
+        output,
+      );
+      resumeChecks(change, node, logged);
       return;
+    }
     case 'node.left':
       // The event can describe a past shutdown that is only logged now. The node is back already, so its
       // problems must stay as they are.

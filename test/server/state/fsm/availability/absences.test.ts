@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { nodeMaintenance } from '../../../../../proto/schema/constants.ts';
 import { commandLevels } from '../../../../../proto/version.ts';
-import { checkOf } from '../../../fsm-harness.ts';
+import { checkOf, identityOf } from '../../../fsm-harness.ts';
 import { AvailabilityHarness } from './harness.ts';
 
 function stopServers(cluster: AvailabilityHarness, seconds: number): void {
@@ -62,6 +62,59 @@ test.each<[string, (cluster: AvailabilityHarness) => void, string[], level?: num
   act(cluster);
   cluster.pass(12);
   expect(cluster.spans()).toEqual(expected);
+});
+
+test.each([
+  [commandLevels.supported, 'host_crashed', ['passing 20', 'critical 3720', 'passing 10']],
+  [
+    commandLevels.supported,
+    'unreachable',
+    ['passing 20', 'unknown 3600', 'passing 60', 'critical 60', 'passing 10'],
+  ],
+  [
+    commandLevels.previous,
+    'host_crashed',
+    ['passing 20', 'unknown 3600', 'passing 60', 'critical 60', 'passing 10'],
+  ],
+])(
+  'at level %i, the down time of a host that returns after the servers, and says %s',
+  (level, Absence, expected) => {
+    const cluster = new AvailabilityHarness(level);
+    cluster.register('web-1', 'a', 'passing');
+    cluster.pass(20);
+    const earliestWallMs = cluster.wallMs - 10_000;
+    stopServers(cluster, 3_600);
+    cluster.pass(60);
+    const estimate = { earliestWallMs, latestWallMs: cluster.wallMs };
+    cluster.apply({ kind: 'node.failed', node: 'web-1', life: 1, evidence: null, estimate });
+    cluster.pass(60);
+    const evidence = { Absence, AbsentMs: 3_720_000 };
+    cluster.apply({ kind: 'node.alive', identity: identityOf('web-1'), incarnation: 1, evidence });
+    cluster.pass(10);
+    expect([cluster.spans(), cluster.spans('web-1', 'node')]).toEqual([expected, expected]);
+  },
+);
+
+test.each([
+  [commandLevels.supported, 660, ['passing 20', 'critical 660', 'unknown 3000', 'passing 10']],
+  [commandLevels.previous, 3_660, ['passing 20', 'critical 3660', 'passing 10']],
+])('at level %i, a host that returns before the servers was down for %i s', (level, downS, expected) => {
+  const cluster = new AvailabilityHarness(level);
+  cluster.register('web-1', 'a', 'passing');
+  cluster.pass(20);
+  cluster.fail('web-1');
+  cluster.pass(60);
+  stopServers(cluster, 3_600);
+  cluster.apply({
+    ...{ kind: 'node.alive', identity: identityOf('web-1'), incarnation: 1 },
+    evidence: { Absence: 'host_crashed', AbsentMs: 660_000 },
+    observedWallMs: cluster.wallMs - 3_000_000,
+  });
+  cluster.pass(10);
+  expect([cluster.spans(), cluster.spans('web-1', 'node')]).toEqual([expected, expected]);
+  const lengthsS = cluster.list().map(({ sinceWallMs, ended }) => (ended!.atWallMs - sinceWallMs) / 1_000);
+  expect(lengthsS).toEqual([downS, downS]);
+  expect(cluster.lasting()).toHaveLength(2);
 });
 
 const late = (check: string, status: 'critical' | 'warning' | 'passing', agoS: number) =>
