@@ -266,7 +266,7 @@ test.each([5_000, 600_000])('a power cut of all hosts for %i ms is logged with i
     });
   }
   expect(system.violations.list).toEqual([]);
-  if (offMs > 60_000) expect(recoveryDurations(system)).toEqual(new Set(['10 min']));
+  if (offMs > 60_000) expect(recoveryDurations(system)).toEqual(new Set(['about 10 min']));
 });
 
 test('after nine idle minutes, a kill and a power cut are dated within seconds, also without servers', async () => {
@@ -321,7 +321,7 @@ test('a host that boots long after the others tells the whole length of the powe
   await clock.settleFor(20_000);
   expect(exitsOfClients()).toEqual(['a1 failed', 'a2 failed', 'a3 failed', 'a4 failed']);
   expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(432_500, -4) });
-  expect(recoveryDurations(system)).toEqual(new Set(['5 min', '7 min']));
+  expect(recoveryDurations(system)).toEqual(new Set(['about 5 min', '7 min']));
 });
 
 test('an agent that was killed before its host was rebooted does not blame the power', async () => {
