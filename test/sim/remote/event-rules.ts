@@ -40,18 +40,34 @@ export function falseFailures(run: Run): string[] {
 }
 
 function isExplained(
-  { failedAfterMs }: Run,
+  { failedAfterMs, truth }: Run,
   { host, living, undisturbed }: HostTruth,
   event: HealthEvent,
 ): boolean {
   // The agent itself has reported that it was gone.
-  if (event.Cause === 'late') return host.history.absences.some((absence) => explains(absence, event));
+  if (event.Cause === 'late')
+    return host.history.absences.some(
+      (absence) => explains(absence, event) || (absence.hasBooted && isDatedByServers(truth, absence, event)),
+    );
   const atMs = timeOf(event);
   const fromMs = atMs - failedAfterMs / 2;
   const couldReconnect = undisturbed.list.some(
     (period) => overlapMs(period, fromMs, atMs) >= failedAfterMs / 6 + connectMs,
   );
   return !couldReconnect && !living.covers(atMs - failedAfterMs * 0.8, atMs);
+}
+
+/** Whether a power cut has the time at which the servers lost their quorum, shortly before it. */
+function isDatedByServers(
+  { quorum }: RemoteTruth,
+  { fromMs }: Pick<Period, 'fromMs'>,
+  event: HealthEvent,
+): boolean {
+  const observedMs = Math.min(...timesOf(event));
+  return quorum.list.some(
+    ({ untilMs }) =>
+      untilMs <= fromMs && fromMs - untilMs <= 30_000 && Math.abs(observedMs - untilMs) <= 2_000,
+  );
 }
 
 export function falseRecoveries({ truth, events }: Run): string[] {
