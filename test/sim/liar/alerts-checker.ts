@@ -161,7 +161,9 @@ export class AlertsChecker {
       const { state, sinceMs, wasTold } = this.#tracked.get(key)!;
       const nowMs = this.#system.clock.nowMs();
       // After the failure of a server, the result may wait until the agent has found another server.
-      const isDelayed = !wasTold && nowMs <= this.#serverFailedMs + programMs;
+      // The receivers do not show whether it has arrived if the host was stopped, which notifies nobody.
+      const mayWait = !wasTold || sinceMs >= this.#serverFailedMs;
+      const isDelayed = mayWait && nowMs <= this.#serverFailedMs + programMs;
       return state !== 'healthy' || nowMs <= sinceMs + intervalMs || isDelayed;
     };
     return checks?.every(isUnchecked) ?? false;
