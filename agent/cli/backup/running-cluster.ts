@@ -101,7 +101,11 @@ async function finish(api: Api, { archive }: RunningRestore, uploadId: string | 
     if (answer !== null) return;
   }
   const headers: Record<string, string> = uploadId === undefined ? {} : { 'Idempotency-Key': uploadId };
-  await api.put('/v1/snapshot', {}, await archive(), noTimeout, headers);
+  await api.put('/v1/snapshot', {}, await archive(), noTimeout, headers).catch((error: unknown) => {
+    // The leader may have stored the restore just before it stopped answering.
+    const isLost = error instanceof Exit && (!(error instanceof HttpError) || error.status >= 500);
+    throw isLost ? new Exit(exitFailed, `${error.message}\n${unconfirmedAdvice}`) : error;
+  });
 }
 
 /** Rethrows a refusal of the file or the token, because the other way would be refused too. */
@@ -110,6 +114,9 @@ function nullUnlessRefused(error: unknown): null {
   if (isRefused) throw error;
   return null;
 }
+
+const unconfirmedAdvice =
+  'The restore was not confirmed, but it may have taken effect. Run the command again when the servers answer.';
 
 const otherCaWarning = `Warning: the running cluster has another CA than the cluster in this file. The hosts of that cluster get no access, and must enroll again.
 To bring that cluster back with its hosts, run \`rollcall restore\` with a file of \`rollcall backup\` on a host that belongs to no cluster.\n`;

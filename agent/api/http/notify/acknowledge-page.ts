@@ -16,7 +16,8 @@ export function problemPage(linked: LinkedProblems, storedComment: string): ApiR
   const [first] = problems;
   if (first === undefined) {
     const last = lastTitle && `<p>The last message was: <b>${escapeHtml(lastTitle)}</b></p>`;
-    const reason = '<p>The problem has ended, or a newer message has replaced this one.</p>';
+    const reason =
+      '<p>The problem has ended, or a newer message has replaced this one. A link also stops working when its receiver is removed.</p>';
     return page(200, 'Nothing to acknowledge', reason + last + overviewLink());
   }
   const action = acknowledgedBy.length === 0 ? invitation(linked) : confirmation(linked, storedComment);

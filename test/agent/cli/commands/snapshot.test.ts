@@ -91,3 +91,19 @@ test.each([
   expect(routes).toEqual(expected);
   expect([(await agent.request('GET', '/v1/kv/newer')).status, await gaps()]).toEqual([404, gapsBefore + 1]);
 });
+
+test('snapshot restore says that it may have taken effect if the agent stops answering', async () => {
+  await started();
+  const file = join(folder, 'a.snap');
+  await rollcall(['snapshot', 'save', file, '--http-addr', agent.url]);
+  const proxy = await new HttpServer({
+    raw: async (request, response) => {
+      const body = await buffer(request);
+      if (`PUT ${request.url}` !== upload) return void response.destroy();
+      response.end(await (await fetch(agent.url + request.url, { method: 'PUT', body })).text());
+    },
+  }).listen();
+  onTestFinished(() => proxy.close());
+  const { code, error } = await rollcall(['snapshot', 'restore', file, '--http-addr', proxy.url]);
+  expect([code, error]).toEqual([1, expect.stringMatching(/cannot connect.*may\shave\staken\seffect/s)]);
+});
