@@ -72,12 +72,18 @@ export class StoreObserver {
     const changes = events.filter(({ Kind }) => !/^(problem|alert)\./.test(Kind));
     for (const session of this.sessions.alive) {
       const { id, draft } = session;
+      // A failure that the agent reports after its return ends only the older sessions, so it need not end this one.
+      const endsWithHost =
+        !state.sessions.has(id) &&
+        changes.some(({ Kind, Node }) => Kind === 'node.failed' && Node === draft.node);
       const hasFailedCheck = draft.nodeChecks.some(
         (check) =>
+          (check === 'serfHealth' && endsWithHost) ||
           // One entry can have the failure of a check and its recovery.
           changes.some(
             ({ Node, Check, To }) => Node === draft.node && Check === check && To === 'critical',
-          ) || !['passing', 'warning'].includes(state.catalog.check(draft.node, check)?.status ?? ''),
+          ) ||
+          !['passing', 'warning'].includes(state.catalog.check(draft.node, check)?.status ?? ''),
       );
       this.sessions.observe(session, state.sessions.has(id), hasFailedCheck);
       if (session.endedMs === null) continue;
