@@ -11,7 +11,7 @@ import { definitionKinds } from '../../../../proto/schema/constants.ts';
 import type { Change } from '../change.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import type { SilencesState } from '../silences/table.ts';
-import { defineTable } from '../table.ts';
+import { commandList, defineTable } from '../table.ts';
 import { wakeAgents } from './commands.ts';
 import { rescheduled } from './cron-commands.ts';
 import { type AppliedState, setCronRun } from './state.ts';
@@ -68,7 +68,7 @@ export function followersIn({ applied, silences }: Readonly<AppliedState & Silen
 const followBody = z.object({
   timezone: boundedName,
   /** The ids of the silences that the move would start at once. They begin with their next time instead. */
-  postponed: z.array(boundedName).optional(),
+  postponed: commandList(boundedName).optional(),
 });
 
 export const zonesTable = defineTable({
