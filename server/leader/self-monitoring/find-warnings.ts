@@ -12,7 +12,7 @@ import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
 import { receiversIn, writtenRoutes } from '../../../proto/schema/notify/routes.ts';
 import { memberWithId } from '../../gossip-view.ts';
 import { findingTexts } from '../../notify/applied/findings.ts';
-import type { Delivery } from '../../notify/deliver/delivery.ts';
+import type { Delivery, ReceiverHealth } from '../../notify/deliver/delivery.ts';
 import type { NotifyTask } from '../../notify/leader-task.ts';
 import { findOpenWarning, type WarningDraft } from '../../state/fsm/cluster/server-warnings.ts';
 import { unroutedSubject } from '../../state/fsm/problems/servers.ts';
@@ -20,6 +20,7 @@ import type { LeaderContext } from '../context.ts';
 import { failureTolerance } from '../server-health.ts';
 import { findDifferences } from './config-differences.ts';
 import type { ProbeResult, ProgressProbes } from './progress-probes.ts';
+import { retryPauseMs } from './warning-sender.ts';
 
 export interface MonitorContext {
   readonly leader: LeaderContext;
@@ -35,6 +36,7 @@ const voterDownMs = 90_000;
  * tried and failed, and otherwise `max`.
  */
 const undeliveredMs = { min: 60_000, max: 90_000 };
+const probeAfterMs = 30_000;
 const notifyStuckMs = 45_000;
 /**
  * A disk warning ends only when the free space reaches this multiple of the minimum, so that a disk near its
@@ -113,12 +115,13 @@ function deliveryWarning(
   if (sinceMs === null) return null;
   const haveAllTried = delivery.senders().every((id) => failedSenders.has(id));
   if (!isOpen && leader.clock.nowMs() - sinceMs < undeliveredMs[haveAllTried ? 'min' : 'max']) return null;
-  const isRejected = lastFailure?.kind === 'rejected';
+  // Only an attempt shows whether the receiver works again. If no other is to come, it gets this warning itself.
+  const needsProbe =
+    lastFailure?.kind === 'rejected' || untriedMs({ leader, notifyTask }, name, health) > probeAfterMs;
   // Leave out the reason, because it quotes the receiver's response, which only tokens with `operator:read`
   // may see.
   const output = `Notifications cannot be delivered to the receiver ${name}. The page Notifications or \`rollcall notify status\` shows the reason.`;
-  // A receiver with `default: false` may be a customer's chat, so it is told only if no other works. If the
-  // failing receiver is reachable and only rejected a message, it may accept this one.
+  // A receiver with `default: false` may be a customer's chat, so it is told only if no other works.
   const others = all.filter((each) => each.name !== name);
   const ofServers = receiversWith(choicesOf(leader.notify.config()!), 'defaults', 'serverWarnings');
   const usual = others.filter((each) => ofServers.includes(each.name) || draft.receivers.includes(each.name));
@@ -132,9 +135,23 @@ function deliveryWarning(
   return {
     ...draft,
     output,
-    receivers: isRejected ? [...receivers, name] : receivers,
+    receivers: needsProbe ? [...receivers, name] : receivers,
     lastedMs,
   };
+}
+
+/**
+ * Returns for how long the next attempt to reach a failing receiver has been overdue. That is 0 if the receiver
+ * works, or if a notification waits for it.
+ */
+export function untriedMs(
+  { leader, notifyTask }: Pick<MonitorContext, 'leader' | 'notifyTask'>,
+  name: string,
+  { sinceMs, lastMs, lastFailure }: Readonly<ReceiverHealth>,
+): number {
+  if (lastFailure === null || notifyTask.mayHaveWaiting(name)) return 0;
+  const pauseMs = lastFailure.kind === 'retry' ? retryPauseMs(lastFailure, lastMs - (sinceMs ?? lastMs)) : 0;
+  return Math.max(0, leader.clock.nowMs() - lastMs - pauseMs);
 }
 
 function notifyWarning({ leader, notifyTask }: MonitorContext): WarningDraft | null {

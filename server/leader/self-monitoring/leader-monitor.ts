@@ -22,7 +22,7 @@ import {
 } from '../../state/fsm/cluster/server-warnings.ts';
 import type { LeaderContext } from '../context.ts';
 import type { CursorLeases } from '../cursor-leases.ts';
-import { findWarnings, type MonitorContext } from './find-warnings.ts';
+import { findWarnings, type MonitorContext, untriedMs } from './find-warnings.ts';
 import { findMaintenanceWarning } from './forgotten-maintenance.ts';
 import { sendHeartbeats } from './heartbeat.ts';
 import { findLimitWarnings } from './limit-warnings.ts';
@@ -31,7 +31,7 @@ import { findDefinitionWarnings } from './refused-definitions.ts';
 import { findSubscriberWarnings, recordCursorWaits } from './subscriber-warnings.ts';
 import { findMemberWarning } from './unknown-members.ts';
 import { plannedForWarning, warningUpdates } from './warning-events.ts';
-import { retryPauseMs, WarningSender } from './warning-sender.ts';
+import { WarningSender } from './warning-sender.ts';
 
 const intervalMs = 2_500;
 /**
@@ -170,13 +170,9 @@ async function recordWarnings(leader: LeaderContext, found: readonly WarningDraf
   }
 }
 
-function forgetOldFailures({ leader, delivery, notifyTask }: MonitorContext): void {
-  for (const [name, { sinceMs, lastMs, lastFailure }] of delivery.health) {
-    const pauseMs =
-      lastFailure?.kind === 'retry' ? retryPauseMs(lastFailure, lastMs - (sinceMs ?? lastMs)) : 0;
-    const isOld = lastFailure !== null && leader.clock.nowMs() - lastMs > pauseMs + forgetMs;
-    if (isOld && !notifyTask.mayHaveWaiting(name)) delivery.forget(name);
-  }
+function forgetOldFailures(context: MonitorContext): void {
+  for (const [name, health] of context.delivery.health)
+    if (untriedMs(context, name, health) > forgetMs) context.delivery.forget(name);
 }
 
 /**

@@ -193,6 +193,11 @@ export class Deliveries {
       attempt.places = this.receivers.get(attempt.queued.receiver)!.places;
       const start = this.#failed.get(attempt.queued.receiver)!.missingStartOf(attempt.queued)?.result;
       if (start === undefined) return true;
+      // A reminder has all that the rejected notification had, so it can take its place.
+      if (attempt.shown.kind === 'repeat') {
+        attempt.shown = { ...attempt.shown, kind: 'firing' };
+        return true;
+      }
       const reason = `not sent, because the first notification failed: ${start.detail}`;
       const { catalog } = this.#options.state();
       const alerts = attempt.shown.alerts.map((alert) => ({ ...alert, ...nodeFactsOf(catalog, alert) }));

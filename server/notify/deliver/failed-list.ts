@@ -88,12 +88,9 @@ export class FailedList {
     return due;
   }
 
-  /**
-   * Returns the first notification of an incident if it has reached nobody, and this one would make no sense
-   * without it.
-   */
+  /** Returns the first notification of an incident if it has reached nobody, and this one builds on it. */
   missingStartOf({ kind, incident }: QueuedNotification): FailedNotification | undefined {
-    if (kind !== 'resolved' && kind !== 'steady' && kind !== 'acknowledged') return undefined;
+    if (!['resolved', 'steady', 'acknowledged', 'repeat'].includes(kind)) return undefined;
     return this.#bySequence
       .values()
       .find(

@@ -38,6 +38,35 @@ test('a broken receiver is repeated, also to a new default receiver, and all who
   expect(new Set(keys).size).toBe(keys.length);
 });
 
+test('a receiver for which nothing waits any more has not recovered until it accepts something', async () => {
+  const { system, wait, setShop } = await startSystem(1, {
+    routes: [],
+    receivers: [
+      hook('steady', { default: true }),
+      hook('unsteady', { default: true }),
+      { type: 'slack', name: 'chat', url: 'https://example.com/chat', default: false, repeat: '5m' },
+    ],
+  });
+  const aboutChat = () =>
+    system.receivers.arrivals
+      .map(({ notification }) => notification)
+      .filter(({ receiver, title }) => receiver === 'steady' && /\bchat\b/.test(title))
+      .map(({ kind }) => kind);
+  // The chat gets the warnings, and their reminders, only while no other receiver works.
+  const repairSteady = system.receivers.block(system.servers, ['steady']);
+  system.receivers.block(system.servers, ['unsteady']);
+  setShop(false);
+  await wait(200);
+  const repairChat = system.receivers.block(system.servers, ['chat']);
+  await wait(250);
+  repairSteady();
+  await wait(400);
+  expect(aboutChat().filter((kind) => kind !== 'repeat')).toEqual(['firing']);
+  repairChat();
+  await wait(60);
+  expect(aboutChat().at(-1)).toBe('resolved');
+});
+
 test('a lost quorum is repeated by one server', async () => {
   const { system, wait, told } = await startSystem(5, {
     receivers: [hook('steady', { repeat: '2m' }), hook('unsteady')],

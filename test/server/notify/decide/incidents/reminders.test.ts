@@ -74,3 +74,16 @@ test('a reminder is not the first message about a warning that has become critic
   run.disk('critical', 60, '96% used');
   expect(run.firstLines()).toEqual(['ops: disk on web is critical: 96% used']);
 });
+
+test('the first reminder of a failure that was rejected is sent as that failure', () => {
+  const run = new Teams([target('blog')]);
+  const accept = run.answer;
+  run.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+  run.turn('blog', 'critical', 60);
+  run.answer = accept;
+  run.hours(49);
+  expect(run.firstLines()).toEqual([
+    'ops: blog is down: connection refused',
+    'ops: blog is still down: connection refused',
+  ]);
+});
