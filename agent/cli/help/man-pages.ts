@@ -80,10 +80,13 @@ function descriptionOf(command: Command): string[] {
   };
   command.configureOutput({ writeOut }).outputHelp();
   command.configureOutput(output);
-  const added = text.replace(command.helpInformation(), '').split('\n').filter(Boolean);
+  // Help texts may be wrapped in mid-sentence, so only an empty line or an example ends a paragraph.
+  const blocks = text.replace(command.helpInformation(), '').match(/^ .*(?:\n .*)*|^\S.*(?:\n\S.*)*/gm) ?? [];
   return [
     roff(command.description()),
-    ...added.flatMap((line) => (line.startsWith(' ') ? ['.nf', roff(line), '.fi'] : ['.PP', roff(line)])),
+    ...blocks.flatMap((block) =>
+      block.startsWith(' ') ? ['.nf', roff(block), '.fi'] : ['.PP', roff(block)],
+    ),
   ];
 }
 
