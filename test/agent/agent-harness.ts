@@ -74,7 +74,7 @@ export class AgentHarness {
       host,
       folder,
       logger,
-      startServer,
+      ...(config.server && { startServer }),
       keys: config.encrypt === null ? [] : [config.encrypt],
       readConfig: () => this.#read(),
       configSignature: () => signatureOf([join(this.folder, 'agent.yaml')]),
