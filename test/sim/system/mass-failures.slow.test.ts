@@ -6,9 +6,9 @@ import { expect, test } from 'vitest';
 import { start } from './power-cuts.ts';
 
 test.each([
-  { hosts: 9, seconds: 20, duration: /after (up to )?2\d s/ },
-  { hosts: 5, seconds: 5, duration: /after (up to )?1?\d s/ },
-  { hosts: 5, seconds: 600, duration: /after (up to )?10 min/ },
+  { hosts: 9, seconds: 20, duration: /after (up to )?(about )?2\d s/ },
+  { hosts: 5, seconds: 5, duration: /after (up to )?(about )?1?\d s/ },
+  { hosts: 5, seconds: 600, duration: /after (up to )?(about )?10 min/ },
 ])('a power cut of $seconds s for all $hosts hosts is one message', async ({ hosts, seconds, duration }) => {
   const { system, sent, cutPower, runFor } = await start(hosts);
   for (const host of system.hosts) cutPower(host, seconds * 1_000);
