@@ -82,7 +82,10 @@ const noFindings: Findings = { blockers: [], worst: undefined, isOnlyPending: fa
 export function healthOn(host: HostFacts, view: View): (id: string) => Health {
   // A host can have thousands of failing checks, and many callers need none of them.
   let all: ReadonlyMap<string, Findings> | undefined;
-  const findingsOf = (id: string): Findings => (all ??= findingsById(host, view)).get(id) ?? noFindings;
+  const findingsOf = (id: string): Findings => {
+    all ??= findingsById(host, view);
+    return all.get(id) ?? noFindings;
+  };
   const counts = ({ kind }: Excuse): boolean =>
     view.excusedBy.includes(kind) && !(kind === 'site' && view.ignoresSiteOfReaped && !host.row);
   // A host with an agent, or a site, is up while it runs, whatever its checks say.
