@@ -150,12 +150,15 @@ class Judge {
       const isGiven = action.what === 'is acknowledged' || this.#observed.clicks?.has(action);
       const failure =
         isGiven && action.atS === truth.nowS && 'thing' in action && truth.failureOf(action.thing);
-      if (!failure || (!isCritical(failure) && this.#isAcknowledged({ ...failure, how: 'fails' }))) continue;
+      if (!failure) continue;
       const customer = 'receiver' in action ? action.receiver : undefined;
+      // That of a critical failure stays beside that of the warning after it, and ends in its own time.
+      const isReplaced = (each: Acknowledgement) =>
+        each.failure.thing === failure.thing &&
+        each.customer === customer &&
+        (isCritical(failure) || !isCritical(each.failure));
       this.#acknowledgements = [
-        ...this.#acknowledgements.filter(
-          (each) => each.failure.thing !== failure.thing || each.customer !== customer,
-        ),
+        ...this.#acknowledgements.filter((each) => !isReplaced(each)),
         { failure, atS: action.atS, ...(customer && { customer }) },
       ];
     }
