@@ -36,8 +36,9 @@ export function needlessPages(run: Run): string[] {
         const wasGone = host.host.history.absences.some(
           (each) => overlapMs(each, sinceMs - 3 * failedAfterMs, atMs) > 0,
         );
-        // A host has no way to connect while only a minority of the servers can be reached.
-        const wasExcluded = !host.silent.overlaps(sinceMs - failedAfterMs, atMs);
+        // A host has no way to connect while only a minority of the servers can be reached. A link
+        // that went down in the last half of `failed_after` is not the cause, and the servers cannot know of it yet.
+        const wasExcluded = !host.silent.overlaps(sinceMs - failedAfterMs, atMs - failedAfterMs / 2 - 1_000);
         return host.site === '' || wasGone || wasExcluded
           ? []
           : wrong('only the link of its site or of the servers was down');
