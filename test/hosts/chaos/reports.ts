@@ -58,7 +58,7 @@ export function readEvents({ subscribers, logs, endedMs, lastOffset }: SavedRun)
         violate(Offset > last ? 'lost' : 'doubled', `has offset ${Offset} after ${last}`);
       last = Math.max(last, Offset);
       const known = first.get(Offset) ?? { event: record, atMs };
-      if (!isDeepStrictEqual(known.event, record))
+      if (!isDeepStrictEqual(withoutChanges(known.event), withoutChanges(record)))
         violate('inconsistent', `has another event with offset ${Offset}`);
       first.set(Offset, { event: known.event, atMs: Math.min(known.atMs, atMs) });
     }
@@ -184,4 +184,10 @@ function reportOf(event: HeardEvent): Report {
 
 function describe({ Kind, Offset, Output }: LogEvent): string {
   return `${Kind} ${Offset} "${Output.split('\n')[0]}"`;
+}
+
+/** The logs are read with the operator's token, and only that one may see the values of definitions. */
+function withoutChanges(event: LogEvent): object {
+  const { Changes: _, ...Evidence } = Object(event.Evidence);
+  return { ...event, Evidence };
 }
