@@ -14,6 +14,7 @@ import { isReachable } from '../proto/schema/member-report.ts';
 import { programVersion } from '../proto/version.ts';
 import { PeerAddresses } from './api/rpc/peer-addresses.ts';
 import { backfillEvents } from './events/backfill.ts';
+import { findLostEvents } from './events/lost-events.ts';
 import type { ServerTransport } from './host.ts';
 import { LeaderTasks } from './leader/leader-tasks.ts';
 import { ServerMonitor } from './leader/self-monitoring/server-monitor.ts';
@@ -214,8 +215,11 @@ export class Replica {
     const backfill = { events, clock, logger, onChange, otherServers: () => this.others(), rpc };
     this.#stopTasks = startTask(async (signal) => {
       const { history, lastLeader, raftNode } = consensus;
+      const isCurrent = () =>
+        raftNode.softState.leader !== null && consensus.fsm.state.electedTerm === raftNode.softState.term;
       await Promise.all([
         backfillEvents(backfill, signal),
+        findLostEvents({ ...backfill, isCurrent }, signal),
         history.index.follow(clock, events, signal),
         raftNode.wallClock.follow(rpc, onChange, signal),
         guard.run(signal),

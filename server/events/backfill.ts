@@ -1,7 +1,7 @@
 /**
  * Fetches the events that this server is missing from another server: events from before a snapshot that it
  * received, and events that its disk has lost. Until they are fetched, this server relays them to its
- * subscribers from a server that has them.
+ * subscribers from a server that has them. If none has them, `lost-events.ts` turns them into a gap.
  */
 
 import { isExpected, messageOf } from '../../proto/errors.ts';
@@ -23,8 +23,8 @@ export interface OtherServers {
 
 /**
  * Streams the consecutive events after the offset `after` from the first server that has them. The stream
- * ends when that server disconnects or reaches offsets that the log has skipped. It is empty if no server has
- * the events.
+ * ends when that server disconnects, or reaches events that it lacks or offsets that the log has skipped. It
+ * is empty if no server has the events.
  */
 export async function* fetchFromPeers(
   { otherServers, rpc }: OtherServers,
@@ -34,8 +34,10 @@ export async function* fetchFromPeers(
   let at = after;
   for (const id of otherServers()) {
     try {
-      const { firstOffset } = await rpc(id).call('status', {});
-      if (firstOffset > at + 1) continue;
+      const status = await rpc(id).call('status', {});
+      const { lacking = [{ from: 1, to: status.firstOffset - 1 }] } = status;
+      const end = lacking.find(({ to }) => to > at)?.from ?? Number.POSITIVE_INFINITY;
+      if (end <= at + 1 || status.lastOffset <= at) continue;
       const params = { after: at, logId, filter: everyEvent, pages: true };
       for await (const record of rpc(id).stream('events.read', params, { signal })) {
         const item = asPageOrMessage(record);
@@ -43,6 +45,7 @@ export async function* fetchFromPeers(
         if (!('Lines' in item)) continue;
         at = item.Offsets.at(-1)!;
         yield eventsOf(item);
+        if (at + 1 >= end) break;
       }
     } catch (error) {
       if (!isExpected(error)) throw error;
@@ -79,7 +82,7 @@ async function fill(options: BackfillOptions, signal: AbortSignal): Promise<void
     if (!isExpected(error)) throw error;
     logger.warn(`cannot fetch events ${missing.from} to ${missing.to} yet: ${messageOf(error)}`);
   }
-  if (events.missing === null)
+  if (events.missing === null && events.gapAt(missing.to) === undefined)
     logger.info(`fetched events ${missing.from} to ${missing.to} from another server`);
 }
 

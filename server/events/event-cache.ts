@@ -24,6 +24,10 @@ export class EventCache {
     return this.#events[0]?.offset;
   }
 
+  get all(): readonly StoredEvent[] {
+    return this.#events;
+  }
+
   append(event: StoredEvent): void {
     const last = this.#events.at(-1)?.offset ?? 0;
     assert(event.offset > last, () => `event ${event.offset} after ${last}`);

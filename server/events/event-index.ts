@@ -19,7 +19,7 @@ import type { IndexFiles } from './index-files.ts';
 import type { EventSource } from './subscription.ts';
 
 export type IndexSource = Pick<EventSource, 'logId' | 'first' | 'last' | 'read'> &
-  Partial<Pick<EventLog, 'repairing'>>;
+  Partial<Pick<EventLog, 'repairing' | 'damage'>>;
 
 const page: PageLimits = { limit: 1_000, bytesMax: 1024 * 1024 };
 /**
@@ -45,6 +45,8 @@ export class EventIndex {
   #logId = '';
   /** The event log's first offset when the index last read it. */
   #sourceFirst = 1;
+  /** How much damage the event log had found at that time. */
+  #sourceDamage = 0;
   #last = 0;
   #working: Promise<boolean> | null = null;
 
@@ -142,8 +144,12 @@ export class EventIndex {
     const source = this.#source;
     while (!signal?.aborted) {
       while (source.repairing) await source.repairing;
-      // Rebuild the index if the log was replaced, or if older events were fetched from another server.
-      if (source.logId !== this.#logId || source.first < this.#sourceFirst) this.#begin();
+      // Rebuild the index if the log was replaced, if older events were fetched from another server, or if
+      // indexed events may be lost.
+      const damage = source.damage?.length ?? 0;
+      if (source.logId !== this.#logId || source.first < this.#sourceFirst || damage > this.#sourceDamage)
+        this.#begin();
+      this.#sourceDamage = damage;
       this.#sourceFirst = source.first;
       this.#columns.trim(source.first, this.#eventsMax);
       this.#last = Math.max(this.#last, source.first - 1);

@@ -13,15 +13,16 @@
  */
 import { assert } from '../../proto/assert.ts';
 import { ExpectedError, isExpected } from '../../proto/errors.ts';
+import type { ServerId } from '../../proto/raft/raft.ts';
 import { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { Disk } from '../../proto/runtime/host.ts';
 import type { LogCorruption } from '../../proto/runtime/store/disk-errors.ts';
 import type { ClosedSegment } from '../../proto/runtime/store/segment-log.ts';
 import type { HealthEvent } from '../../proto/schema/event.ts';
-import { type Gap, gapAt, nextOffsetAfterGap } from '../state/fsm/offset-gaps.ts';
+import { type Gap, gapAt, nextOffsetAfterGap, type OffsetRange, withGap } from '../state/fsm/offset-gaps.ts';
 import { DiskPages } from './disk-pages.ts';
 import { EventCache, type PageLimits } from './event-cache.ts';
-import { LogRanges, type LogRangesOptions, type OffsetRange } from './log-ranges.ts';
+import { LogRanges, type LogRangesOptions } from './log-ranges.ts';
 import { WaitingSubscribers } from './waiting-subscribers.ts';
 
 /** The event offsets as the state machine knows them: `State.events` of a snapshot or of a new cluster. */
@@ -32,6 +33,12 @@ export interface LogPosition {
   /** Last offset; 0 before the first event. */
   readonly last: number;
   readonly gaps: readonly Gap[];
+}
+
+/** Events that no running server has, but that a server which cannot be asked now may have. */
+export interface AwaitedEvents extends OffsetRange {
+  readonly servers: readonly ServerId[];
+  readonly sinceMs: number;
 }
 
 export interface EventLogOptions extends LogRangesOptions {
@@ -60,6 +67,9 @@ export class EventLog {
    */
   onFault: ((error: ExpectedError) => void) | null = null;
 
+  /** Set by `findLostEvents`. */
+  awaited: AwaitedEvents | null = null;
+
   readonly subscribers = new WaitingSubscribers();
   readonly #disk: Disk;
   readonly #folder: string;
@@ -77,6 +87,8 @@ export class EventLog {
    */
   #repeated: StoredEvent[] = [];
   #comparing: Promise<void> | null = null;
+  /** The length of `damage` at the last `salvage`; -1 before the first. */
+  #salvagedDamage = -1;
 
   private constructor(disk: Disk, folder: string, options: EventLogOptions) {
     this.#disk = disk;
@@ -147,19 +159,45 @@ export class EventLog {
     return this.#ranges.missing(this.#position.first, this.#position.gaps);
   }
 
+  /** All events that are still to be fetched, oldest first. */
+  get allMissing(): OffsetRange[] {
+    return this.#ranges.allMissing(this.#position.first, this.#position.gaps);
+  }
+
+  /**
+   * The events that this server certainly lacks, including those that it has found to be lost on all servers.
+   * Undefined as long as `salvage` may still find some of them.
+   */
+  get lacking(): OffsetRange[] | undefined {
+    const skipped = this.#position.gaps.filter(({ isLost }) => !isLost);
+    const isCertain =
+      !this.repairing && (this.missing === null || this.#salvagedDamage === this.damage.length);
+    return isCertain ? this.#ranges.allMissing(this.#position.first, skipped) : undefined;
+  }
+
+  /** The gaps of the state machine, and the lost events that the leader has not recorded yet. */
+  get gaps(): readonly Gap[] {
+    return this.#position.gaps;
+  }
+
+  /** Whether this server can read the event without another server. That includes some events before `first`. */
+  holds(offset: number): boolean {
+    return offset >= this.first || this.#ranges.holds(offset);
+  }
+
   /** Returns the gap (a range of skipped offsets) that contains this offset, or undefined. */
   gapAt(offset: number): Gap | undefined {
     return gapAt(this.#position.gaps, offset);
   }
 
-  /** Records a range of offsets that the state machine has skipped. The next event follows that gap. */
+  /** Adds a gap: offsets that the state machine has skipped, or earlier events that no server has any more. */
   skip(gap: Gap): void {
     if (this.#fault) throw this.#fault;
-    const { gaps } = this.#position;
-    if (!gapAt(gaps, gap.from)) this.#position = { ...this.#position, gaps: [...gaps, gap] };
-    if (gap.to <= this.last) return;
-    assert(gap.from === this.last + 1, `a gap from ${gap.from} after ${this.last}`);
-    this.#onWritten(this.#ranges.skip(gap.to + 1));
+    this.#position = { ...this.#position, gaps: withGap(this.#position.gaps, gap) };
+    if (gap.to > this.last) {
+      assert(gap.from === this.last + 1, `a gap from ${gap.from} after ${this.last}`);
+      this.#onWritten(this.#ranges.skip(gap.to + 1));
+    } else if (!gap.isLost) return;
     this.subscribers.wakeAll();
     this.#notify();
   }
@@ -225,7 +263,23 @@ export class EventLog {
     return this.#orFault(this.#ranges.verify());
   }
 
-  /** Calls the listener after each append. Returns a function that removes it. */
+  /** Stores the missing events that are still in memory, or readable in a damaged file. */
+  async salvage(): Promise<void> {
+    const { length } = this.damage;
+    if (length === this.#salvagedDamage) return;
+    await this.#orFault(
+      this.#ranges.salvage(
+        () => this.allMissing,
+        () => this.#recent.all,
+      ),
+    );
+    this.#salvagedDamage = length;
+  }
+
+  /**
+   * Calls the listener after each append, and when there is a new gap or new damage. Returns a function that
+   * removes it.
+   */
   onAppend(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -283,6 +337,7 @@ export class EventLog {
       recent.shrink(event.offset);
     });
     this.#recent = recent;
+    this.#salvagedDamage = -1;
     // Copy the position, because the state machine keeps changing the original object.
     this.#position = { ...position };
     await this.#ranges.trim(position.first);
@@ -346,11 +401,14 @@ export class EventLog {
    * damaged file and cannot rename it.
    */
   async #orFault<T>(reading: Promise<T>): Promise<T> {
+    const damageBefore = this.damage.length;
     try {
       return await reading;
     } catch (error) {
       if (isExpected(error, 'CANNOT_WRITE')) this.#fail(error);
       throw error;
+    } finally {
+      if (this.damage.length > damageBefore) this.#notify();
     }
   }
 

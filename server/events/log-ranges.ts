@@ -2,7 +2,8 @@
  * Stores the events on disk. Each contiguous range of offsets is stored as one `SegmentLog`, in which the
  * position of a record is the event's offset. Usually there is only one range. A new range begins after a
  * snapshot that was ahead of this server, after skipped offsets (a gap), and after a damaged segment. Events
- * that are missing between two ranges are fetched from another server (`backfill.ts`):
+ * that are missing between two ranges are salvaged (`salvage.ts`), or fetched from another server
+ * (`backfill.ts`):
  *
  *   ├── 1 … 500 ──┤   missing: 501 … 800   ├── 801 …… live ──▶
  *
@@ -15,14 +16,18 @@ import { ExpectedError, isExpected, messageOf } from '../../proto/errors.ts';
 import { StoredEvent } from '../../proto/rpc/event-page.ts';
 import type { Clock, Disk } from '../../proto/runtime/host.ts';
 import { type LogCorruption, readError, writeError } from '../../proto/runtime/store/disk-errors.ts';
+import { copyAsDamaged } from '../../proto/runtime/store/recovery.ts';
 import { type LogLocation, listSegments, segmentPath } from '../../proto/runtime/store/segment-files.ts';
 import { type ClosedSegment, SegmentLog } from '../../proto/runtime/store/segment-log.ts';
-import { type Gap, nextOffsetAfterGap } from '../state/fsm/offset-gaps.ts';
+import { type Gap, type OffsetRange, without } from '../state/fsm/offset-gaps.ts';
 import type { PageLimits } from './event-cache.ts';
+import { damagedEvents, runsWithin } from './salvage.ts';
 import { WriteBehind } from './write-behind.ts';
 
 /** Record type of an event stored as JSON. The value is written to files, so it must never change. */
 const eventType = 1;
+/** Salvaged events can fill more than a segment, so they are stored in writes of this many. */
+const insertedMax = 256;
 
 export interface LogRangesOptions {
   /** Size of a segment file. Default 8 MiB. */
@@ -32,12 +37,6 @@ export interface LogRangesOptions {
    * that tells how far the log is durable) only when the log is closed.
    */
   readonly clock?: Clock;
-}
-
-/** A range of offsets that includes both ends. */
-export interface OffsetRange {
-  readonly from: number;
-  readonly to: number;
 }
 
 export class LogRanges {
@@ -63,6 +62,7 @@ export class LogRanges {
   readonly #damage: LogCorruption[] = [];
   #changes: Promise<unknown> = Promise.resolve();
   #isSplitting = false;
+  #hasEnded = false;
 
   private constructor(disk: Disk, folder: string, logId: string, options: LogRangesOptions) {
     this.#disk = disk;
@@ -129,24 +129,27 @@ export class LogRanges {
 
   /** Returns the first offset from which this disk has all events. */
   firstContiguous(gaps: readonly Gap[]): number {
-    return this.#ranges[this.#lowestContiguous(gaps)]!.first;
+    const lastMissing = this.missing(1, gaps)?.to ?? 0;
+    return this.#ranges.find(({ first }) => first > lastMissing)!.first;
   }
 
   /**
-   * Returns the newest contiguous range of offsets, at or after `firstKept`, whose events this disk lacks.
-   * Returns null if no event is missing. Offsets that the log has skipped (`gaps`) have no events, and are
-   * never part of the result.
+   * Returns the ranges of offsets, at or after `firstKept`, whose events this disk lacks, oldest first.
+   * Offsets that the log has skipped (`gaps`) have no events, and are never part of the result.
    */
-  missing(firstKept: number, gaps: readonly Gap[]): OffsetRange | null {
-    const lowest = this.#lowestContiguous(gaps);
-    let from = Math.max(firstKept, (this.#ranges[lowest - 1]?.flushed ?? 0) + 1);
-    let to = this.#ranges[lowest]!.first - 1;
-    for (const gap of gaps.toReversed()) {
-      if (gap.from > to) continue;
-      if (gap.to >= to) to = gap.from - 1;
-      else from = Math.max(from, gap.to + 1);
+  allMissing(firstKept: number, gaps: readonly Gap[]): OffsetRange[] {
+    const between: OffsetRange[] = [];
+    let from = firstKept;
+    for (const { first, flushed } of this.#ranges) {
+      if (first > from) between.push({ from, to: first - 1 });
+      from = Math.max(from, flushed + 1);
     }
-    return from <= to ? { from, to } : null;
+    return without(between, gaps);
+  }
+
+  /** Returns the newest of `allMissing`, or null if no event is missing. */
+  missing(firstKept: number, gaps: readonly Gap[]): OffsetRange | null {
+    return this.allMissing(firstKept, gaps).at(-1) ?? null;
   }
 
   /**
@@ -189,9 +192,32 @@ export class LogRanges {
       assert(isNext, `event ${offset} is not the next one of ${missing.from} to ${missing.to}`);
     }
     await this.#change(async () => {
-      const before = this.#ranges.find((range) => lastOf(range) + 1 === missing.from);
-      await appendTo(before ?? (await this.#openRange(missing.from)), events);
+      // They may have been salvaged since the caller found them missing.
+      if (!events.some(({ offset }) => this.holds(offset))) await this.#insert(events);
     });
+  }
+
+  /**
+   * Stores the missing events that can still be read in the damaged files, or that `inMemory` has. Rejects
+   * with CANNOT_WRITE.
+   */
+  salvage(missing: () => readonly OffsetRange[], inMemory: () => readonly StoredEvent[]): Promise<void> {
+    return this.#change(async () => {
+      if (this.#hasEnded) return;
+      for (const run of runsWithin(missing(), inMemory())) await this.#insert(run);
+      const location = { disk: this.#disk, folder: this.#folder, prefix: tagOf(this.#logId) };
+      for await (const events of damagedEvents(location, eventType))
+        for (const run of runsWithin(missing(), events)) await this.#insert(run);
+    });
+  }
+
+  /** Stores consecutive events that are missing. */
+  async #insert(events: readonly StoredEvent[]): Promise<void> {
+    const first = events[0]!.offset;
+    const before = this.#ranges.find((range) => lastOf(range) + 1 === first);
+    const range = before ?? (await this.#openRange(first));
+    for (let at = 0; at < events.length; at += insertedMax)
+      await appendTo(range, events.slice(at, at + insertedMax));
   }
 
   /**
@@ -245,6 +271,7 @@ export class LogRanges {
   }
 
   async #end(how: 'close' | 'destroy'): Promise<void> {
+    this.#hasEnded = true;
     this.writeNow();
     // Ignore a failure to create the newest `SegmentLog`, because `#replaceLive` has already reported it to
     // its caller.
@@ -269,16 +296,17 @@ export class LogRanges {
   }
 
   /**
-   * Handles an error that occurred while reading a `SegmentLog`. If a file is damaged, its events count as
-   * missing from then on. OFFSET_TRIMMED is ignored, and other errors are thrown again.
+   * Handles an error that occurred while reading a `SegmentLog`. If a file is damaged or was deleted, its
+   * events count as missing from then on. A trimmed file is ignored, and other errors are thrown again.
    */
   async #cutDamage(range: SegmentLog, error: unknown): Promise<void> {
-    if (isExpected(error, 'OFFSET_TRIMMED')) return;
-    const damage = isExpected(error, 'DISK_DAMAGED') ? (error.data as LogCorruption | null) : null;
+    const isGone = isExpected(error, 'OFFSET_TRIMMED');
+    const damage = isGone || isExpected(error, 'DISK_DAMAGED') ? (error.data as LogCorruption | null) : null;
+    if (isGone && (!damage || damage.from < range.first)) return;
     if (damage === null) throw error;
     await this.#change(async () => {
       // Do nothing if another reader has found the same damage first and has already replaced this range.
-      if (!this.#ranges.includes(range)) return;
+      if (this.#hasEnded || !this.#ranges.includes(range)) return;
       this.#isSplitting = true;
       try {
         await this.#splitRange(range, damage);
@@ -304,6 +332,8 @@ export class LogRanges {
     const { number, first } = parseName(damage.file);
     const from = this.#place(number);
     const to = this.#place(this.#nextNumber++);
+    // Without the hint file, damage in the last write looks like an incomplete write, which is cut off.
+    if ((await listSegments(from)).includes(first)) await copyAsDamaged(from, damage.file);
     // Delete the hint file, which tells how far this `SegmentLog` is durable. Otherwise the events that are
     // moved to the new `SegmentLog` below would look lost.
     await this.#disk.remove(`${this.#folder}/${from.prefix}hint`);
@@ -383,17 +413,6 @@ export class LogRanges {
 
   #rangeOf(offset: number): SegmentLog | undefined {
     return this.#ranges.find((range) => range.first <= offset && offset <= range.flushed);
-  }
-
-  /** Returns the array index in `#ranges` of the oldest `SegmentLog` after which no event is missing. */
-  #lowestContiguous(gaps: readonly Gap[]): number {
-    let lowest = this.#ranges.length - 1;
-    while (lowest > 0) {
-      const next = nextOffsetAfterGap(gaps, this.#ranges[lowest - 1]!.flushed + 1);
-      if (next < this.#ranges[lowest]!.first) break;
-      lowest--;
-    }
-    return lowest;
   }
 }
 

@@ -22,15 +22,15 @@ import type { Wait } from './waiting-subscribers.ts';
 /** The part of `EventLog` that subscriptions use. */
 export type EventSource = Pick<
   EventLog,
-  'logId' | 'first' | 'last' | 'diskPages' | 'gapAt' | 'read' | 'readRecent' | 'subscribers'
+  'logId' | 'first' | 'last' | 'diskPages' | 'gapAt' | 'holds' | 'read' | 'readRecent' | 'subscribers'
 >;
 
 export interface SubscriptionPorts {
   readonly source: EventSource;
   readonly clock: Clock;
   /**
-   * Returns the oldest offset that retention keeps. Events between that offset and `source.first` exist only
-   * on other servers.
+   * Returns the oldest offset that retention keeps. Events between that offset and `source.first` may exist
+   * only on other servers.
    */
   firstRetained(): number;
   /**
@@ -175,7 +175,7 @@ class Cursor {
         continue;
       }
       const before = this.#at;
-      if (before + 1 < source.first) yield* this.#readElsewhere();
+      if (!source.holds(before + 1)) yield* this.#readElsewhere();
       const events = await this.#page();
       try {
         yield* this.#selectFrom(events);
@@ -224,7 +224,12 @@ class Cursor {
     try {
       const limits = this.#pages++ === 0 ? firstPage : page;
       const read = async () => (this.#signal.aborted ? [] : source.read(this.#at, limits));
-      return source.readRecent(this.#at, page) ?? (await source.diskPages.read(read, limits === firstPage));
+      const events =
+        source.readRecent(this.#at, page) ?? (await source.diskPages.read(read, limits === firstPage));
+      if (source.gapAt(this.#at + 1) === undefined) return events;
+      // The next events were found to be lost in the meantime, and the subscriber must get that gap first.
+      source.diskPages.release(events);
+      return [];
     } catch (error) {
       // The events were trimmed in the meantime. The next iteration of `readOn` tells the subscriber that
       // they are gone.
@@ -242,7 +247,7 @@ class Cursor {
     try {
       for await (const events of this.#ports.fetchFromPeers(this.#at, this.#signal)) {
         yield* this.#selectFrom(events);
-        if (this.#at + 1 >= source.first || this.#signal.aborted) return;
+        if (source.holds(this.#at + 1) || this.#signal.aborted) return;
       }
     } catch (error) {
       if (!isExpected(error)) throw error;

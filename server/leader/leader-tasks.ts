@@ -46,6 +46,7 @@ import { RemoteLiveness } from './liveness/remote/remote-liveness.ts';
 import { LostHistory } from './lost-history.ts';
 import { monitorOutages } from './outage-monitor.ts';
 import { RateLimits } from './rate-limits.ts';
+import { recordLostEvents } from './record-lost-events.ts';
 import { forgetRemovedNodes } from './removed-nodes.ts';
 import { trimEvents } from './retention.ts';
 import { type LeaderMonitor, startLeaderMonitor } from './self-monitoring/leader-monitor.ts';
@@ -111,6 +112,7 @@ export interface LeaderTasksOptions
 const tasks: readonly LeaderTask[] = [
   finalizeAfterWait,
   trimEvents,
+  recordLostEvents,
   createLinkKey,
   storeFirstTimezone,
   followTimezone,

@@ -2,7 +2,7 @@
 import { AgentList, type ConnectOptions, LogChangedError } from './agent-list.ts';
 import { type AlertHandler, callHandler, type HandlerOptions, parseHandlerOptions } from './alert-handler.ts';
 import { Cursor } from './cursor.ts';
-import { ConnectionError } from './errors.ts';
+import { ConnectionError, RequestError } from './errors.ts';
 import type { Alert, HealthEvent, LocalEvent, ProblemEvent } from './event-types.ts';
 import { follow } from './follow.ts';
 import { type OpenIds, withMissedEvents } from './follow-open.ts';
@@ -199,7 +199,7 @@ export class Client {
 
   /**
    * Yields the events up to the current end of the log. Without `after` and `last`, it starts at the oldest
-   * event. Throws `RequestError` for an invalid request or if the agents reach no server, and
+   * event. Throws `RequestError` for an invalid request or if no running server has the next event, and
    * `ConnectionError` if no agent responds.
    */
   async *read(options: ReadOptions = {}): AsyncGenerator<HealthEvent | GapRecord, void, undefined> {
@@ -217,7 +217,11 @@ export class Client {
       try {
         for (const record of await this.#page(query, position, signal))
           if (position.advance(record) && !('Position' in record)) yield record;
-        isOver = position.offset === from || (position.offset ?? 0) >= (logEnd.offset ?? 0);
+        const at = position.offset ?? 0;
+        const isAtEnd = at >= (logEnd.offset ?? 0);
+        if (!isAtEnd && position.offset === from && position.log === logEnd.log && !signal?.aborted)
+          throw new RequestError(503, `no running server has event ${at + 1}: see \`rollcall problems\``);
+        isOver = isAtEnd || position.offset === from;
       } catch (error) {
         if (!(error instanceof LogChangedError)) throw error;
         yield position.startNewLog();

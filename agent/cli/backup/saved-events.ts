@@ -4,7 +4,7 @@ import { constants, createGunzip, gzipSync } from 'node:zlib';
 import { messageOf } from '../../../proto/errors.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { EventCount } from '../../../server/state/fsm/core-state.ts';
-import { countEvents, gapAt } from '../../../server/state/fsm/offset-gaps.ts';
+import { countEvents, type Gap, gapAt, withGap } from '../../../server/state/fsm/offset-gaps.ts';
 import { readLines } from '../../api/client/response-body.ts';
 import type { Api } from '../http-api.ts';
 
@@ -30,18 +30,29 @@ interface Page {
   readonly count: number;
 }
 
+/** The servers have not delivered the event `offset`. */
+interface Undelivered {
+  readonly offset: number;
+  /** If they have sent a gap in its place: the events of the page after that gap. */
+  readonly rest?: Page;
+}
+
 /**
- * Reads the events up to the snapshot whose log is `log`. It goes from the newest to the oldest, and ends at the
- * first that it cannot have, so that neither retention nor a damaged file costs the backup its newest events.
+ * Reads the events up to the snapshot whose log is `log`. It goes from the newest to the oldest, so that neither
+ * retention nor a server that stops costs the backup its newest events. It passes over events that no running
+ * server has.
  */
 export async function downloadEvents(
   api: Api,
-  { first, last, gaps }: Readonly<EventCount>,
+  log: Readonly<EventCount>,
   bytesMax = defaultBytesMax,
 ): Promise<SavedEvents> {
+  const { first, last } = log;
+  let { gaps } = log;
   const pages: Uint8Array[] = [];
+  const causes: string[] = [];
   const total = countEvents(gaps, first, last);
-  let [count, size, lacking, note] = [0, 0, '', ''];
+  let [count, size, lackingCount, note] = [0, 0, 0, ''];
   let canPack = true;
   try {
     for (let end = last; end >= first;) {
@@ -53,10 +64,21 @@ export async function downloadEvents(
       // A request with `after=0` is not told that retention has removed events, so it reads only the first one.
       const floor = gaps.findLast(({ to }) => to < end)?.to ?? Math.min(1, end - 1);
       const after = Math.max(end - (canPack ? packedPageEvents : pageEvents), first - 1, floor);
-      const page: Page | null = await (canPack ? readPackedPage : readPage)(api, after, end);
+      let page: Page | Undelivered | null = await (canPack ? readPackedPage : readPage)(api, after, end);
       if (page === null) {
         canPack = false;
         continue;
+      }
+      if ('offset' in page) {
+        const missing = await missingRange(api, page.offset);
+        if (missing !== undefined) {
+          gaps = withGap(gaps, missing);
+          lackingCount = total - countEvents(gaps, first, last);
+          causes.push(`no running server has the events ${missing.from} to ${missing.to}`);
+          continue;
+        }
+        if (page.rest === undefined) throw new Error(`no running server has event ${page.offset}`);
+        page = page.rest;
       }
       size += page.bytes.length;
       if (size > bytesMax) {
@@ -70,9 +92,18 @@ export async function downloadEvents(
       end = after;
     }
   } catch (error) {
-    lacking = `${total - count} of ${total} events: ${messageOf(error)}`;
+    lackingCount = total - count;
+    causes.push(messageOf(error));
   }
+  const lacking = causes.length === 0 ? '' : `${lackingCount} of ${total} events: ${causes.join('; ')}`;
   return { bytes: Buffer.concat(pages.reverse()), count, lacking, note };
+}
+
+/** Returns the range around this offset that the servers list as lost or missing. Retention is not listed. */
+async function missingRange(api: Api, offset: number): Promise<Gap | undefined> {
+  const { Gaps } = await api.json('/v1/events/search', { limit: '1' });
+  const gaps = Gaps.map(({ From, To, Reason }) => ({ from: From, to: To, reason: Reason }));
+  return gapAt(gaps, offset);
 }
 
 /**
@@ -93,10 +124,15 @@ async function readPackedPage(api: Api, after: number, end: number): Promise<Pag
 }
 
 /**
- * Returns the events from `after + 1` to `end`, except those that retention has removed. Throws the reason if
- * others are missing. A page that has all its events is not parsed.
+ * Returns the events from `after + 1` to `end`, or one of them that the servers have not delivered. Throws if the
+ * token may not read them all. A page that has all its events is not parsed.
  */
-async function readPage(api: Api, after: number, end: number, isRepeated = false): Promise<Page> {
+async function readPage(
+  api: Api,
+  after: number,
+  end: number,
+  isRepeated = false,
+): Promise<Page | Undelivered> {
   const query = { after: `${after}`, limit: `${end - after}` };
   const response = await api.download('/v1/events', query, idleTimeoutMs, { Accept: 'application/x-ndjson' });
   const body = Buffer.concat(await response.toArray());
@@ -108,7 +144,7 @@ async function readPage(api: Api, after: number, end: number, isRepeated = false
   if (position < end) {
     // An agent that is stopping ends its answer early too. The next request then fails with that cause.
     if (!isRepeated) return readPage(api, after, end, true);
-    throw new Error(`no running server has event ${position + 1}`);
+    return { offset: position + 1 };
   }
   const records: StreamRecord[] = String(lines)
     .split('\n')
@@ -118,8 +154,9 @@ async function readPage(api: Api, after: number, end: number, isRepeated = false
   const events = records.filter(
     (record) => 'Offset' in record && record.Offset > removedTo && record.Offset <= end,
   );
+  const rest = pageOf(events.map((event) => `${JSON.stringify(event)}\n`).join(''), events.length);
   if (events.length < end - removedTo) throw new Error('the token may not read all events');
-  return pageOf(events.map((event) => `${JSON.stringify(event)}\n`).join(''), events.length);
+  return removedTo > after ? { offset: removedTo, rest } : rest;
 }
 
 function pageOf(lines: Uint8Array | string, count: number): Page {

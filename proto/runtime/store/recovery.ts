@@ -224,15 +224,21 @@ export async function setAsideFiles(
     }
     const last = kept.at(-1);
     if (damage.file !== last?.path) return;
-    const copy = await disk.open(`${last.path}.damaged`, { create: true });
-    await copy.write(0, await readWhole(disk, last.path));
-    await copy.sync();
-    await copy.close();
-    await disk.syncFolder(folder);
+    await copyAsDamaged(place, last.path);
     await cutTail(place, last);
   } catch (error) {
     throw writeError(damage.file, error);
   }
+}
+
+/** Copies a file to `….damaged`. */
+export async function copyAsDamaged({ disk, folder }: LogLocation, path: string): Promise<void> {
+  const bytes = await readWhole(disk, path);
+  const copy = await disk.open(`${path}.damaged`, { create: true });
+  await copy.write(0, bytes);
+  await copy.sync();
+  await copy.close();
+  await disk.syncFolder(folder);
 }
 
 async function changeFile(

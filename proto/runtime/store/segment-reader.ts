@@ -99,11 +99,12 @@ function isCutOff(chunk: Buffer, at: number): boolean {
 
 /**
  * Converts a failure to open a segment. A missing file becomes OFFSET_TRIMMED, because the segment may have
- * been trimmed since the caller chose it.
+ * been trimmed since the caller chose it. Its `data` describes the damage for a caller that knows better.
  */
-function openError({ path }: Segment, error: unknown): ExpectedError {
+function openError({ path, first }: Segment, error: unknown): ExpectedError {
   if ((error as { code?: unknown }).code !== 'ENOENT') return readError(path, error);
-  return new ExpectedError('OFFSET_TRIMMED', `${path} has been trimmed in the meantime`);
+  const data = { file: path, byte: 0, reason: 'the file is missing', from: first, to: first };
+  return new ExpectedError('OFFSET_TRIMMED', `${path} has been trimmed in the meantime`, { data });
 }
 
 function unreadable(segment: Segment, byte: number, from: number, to: number): ExpectedError {

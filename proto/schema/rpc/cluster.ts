@@ -25,6 +25,11 @@ export interface ServerStatus {
    * or skipped by a restored snapshot. Missing if the server has no event log.
    */
   readonly gaps?: ReadonlyArray<{ readonly from: number; readonly to: number }>;
+  /**
+   * The ranges of events that the disk of this server lacks, oldest first. Only servers get this field. It is
+   * missing while the server examines a damaged file.
+   */
+  readonly lacking?: ReadonlyArray<{ readonly from: number; readonly to: number }>;
   /** The cluster's command level (see `proto/version.ts`). Missing while this server is in no cluster. */
   readonly level?: number;
   /** The time zone of the cluster. Missing while this server is in no cluster. */

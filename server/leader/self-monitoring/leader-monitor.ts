@@ -22,6 +22,7 @@ import {
 } from '../../state/fsm/cluster/server-warnings.ts';
 import type { LeaderContext } from '../context.ts';
 import type { CursorLeases } from '../cursor-leases.ts';
+import { findEventWarnings } from './event-warnings.ts';
 import { findWarnings, type MonitorContext, untriedMs } from './find-warnings.ts';
 import { findMaintenanceWarning } from './forgotten-maintenance.ts';
 import { sendHeartbeats } from './heartbeat.ts';
@@ -88,7 +89,11 @@ export function startLeaderMonitor(
     await recordCursorWaits(leader, cursors);
     const ofSubscribers = findSubscriberWarnings(leader, cursors, leader.clock.nowMs() - startMs);
     const ofMembers = findMemberWarning(leader, leader.clock.nowMs() - startMs);
-    const ofServers = [...findWarnings(context), ...findMaintenanceWarning(leader)];
+    const ofServers = [
+      ...findWarnings(context),
+      ...findMaintenanceWarning(leader),
+      ...findEventWarnings(leader),
+    ];
     // Log the configuration warnings of earlier terms that still apply, so that if this leader has no receivers,
     // its own log says why nobody is notified.
     for (const { kind, output } of ofServers) {

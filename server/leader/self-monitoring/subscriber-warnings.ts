@@ -9,6 +9,7 @@ import type { CursorRow, CursorWait } from '../../state/fsm/events/cursors.ts';
 import { countEvents } from '../../state/fsm/offset-gaps.ts';
 import type { LeaderContext } from '../context.ts';
 import type { CursorLeases } from '../cursor-leases.ts';
+import { awaitedText } from './event-warnings.ts';
 import { draftOf } from './find-warnings.ts';
 
 /**
@@ -66,9 +67,12 @@ export function findSubscriberWarnings(
     const { isOpen: _, ...draft } = draftOf(leader, 'subscriber', subject, leader.id);
     return { ...draft, output };
   };
-  const warnings = overdue
-    .slice(0, warningsMax)
-    .map(([name, row]) => warningOf(name, textOf(name, row, leases.wasTakenRecently(name))));
+  const { awaited } = leader.events;
+  const causeOf = (name: string, row: CursorRow) =>
+    awaited !== null && row.offset < awaited.to
+      ? `The cursor ${JSON.stringify(name)} cannot advance. ${awaitedText(state, awaited)}`
+      : textOf(name, row, leases.wasTakenRecently(name));
+  const warnings = overdue.slice(0, warningsMax).map(([name, row]) => warningOf(name, causeOf(name, row)));
   if (overdue.length <= warningsMax) return warnings;
   const text = `More than ${warningsMax} subscribers are stuck or gone. GET /v1/events/cursors lists all cursors.`;
   return [...warnings, warningOf('', text)];

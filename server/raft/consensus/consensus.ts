@@ -126,7 +126,7 @@ export class Consensus {
     const fsm = new Fsm(initial, (index) => ports.skipped.has(index));
     if (newest !== null) fsm.replace(await loadState(snapshots, newest));
     const events = await EventLog.open(disk, folders.events, fsm.state.events, { clock, segmentBytes });
-    report(logger, storage, snapshots, events);
+    report(logger, storage, snapshots);
     const raft = new Raft({
       id,
       random,
@@ -253,16 +253,11 @@ export function firstMembership(identity: ClusterIdentity): Membership {
 }
 
 /** Logs what was repaired and what is damaged. */
-function report(logger: Logger, storage: RaftLogStore, snapshots: SnapshotStore, events: EventLog): void {
+function report(logger: Logger, storage: RaftLogStore, snapshots: SnapshotStore): void {
   if (storage.torn !== null)
     logger.warn(`removed an incomplete write from the end of the Raft log: ${storage.torn}`);
   for (const damage of snapshots.damage) {
     logger.error(`ignoring a corrupt snapshot: ${damage.file}: ${damage.reason}`);
-  }
-  for (const damage of events.damage) {
-    logger.error(
-      `corrupt event log segment; fetching the events from another server: ${damage.file}: ${damage.reason}`,
-    );
   }
   const { damage } = storage;
   if (damage === null) return;

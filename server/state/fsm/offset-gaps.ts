@@ -1,9 +1,15 @@
 /**
  * Gaps are ranges of event offsets that were skipped. Restoring a snapshot creates a gap, because it changes
  * the catalog without an event for each row. Recovery from quorum loss creates a gap, because the remaining
- * server does not know which offsets the lost servers had used. Subscribers that receive a gap must read the
- * catalog again.
+ * server does not know which offsets the lost servers had used. Events that the disks of all servers have lost
+ * become a gap too. Subscribers that receive a gap must read the catalog again.
  */
+
+/** A range of offsets that includes both ends. */
+export interface OffsetRange {
+  readonly from: number;
+  readonly to: number;
+}
 
 export interface Gap {
   /** First skipped offset. `to` is the last skipped offset. */
@@ -13,6 +19,37 @@ export interface Gap {
   readonly reason: string;
   /** Leader's time when the offsets were skipped, as RFC 3339. */
   readonly time?: string;
+  /** Set if these offsets had events, which no server has any more. The state has lost nothing. */
+  readonly isLost?: true;
+}
+
+/** Returns the gap for events that no server has any more. `time` is when the servers found that out. */
+export function lostGap({ from, to }: OffsetRange, time: string): Gap {
+  const reason =
+    'no server has these events any more, because a file of the event log was damaged or deleted';
+  return { from, to, reason, time, isLost: true };
+}
+
+/** Returns the parts of `ranges` that lie in none of `removed`. Both lists and the result are ascending. */
+export function without<Range extends OffsetRange>(
+  ranges: readonly Range[],
+  removed: readonly OffsetRange[],
+): Range[] {
+  return ranges.flatMap((range) => {
+    const parts: Range[] = [];
+    let { from } = range;
+    for (const other of removed) {
+      if (other.to < from || other.from > range.to) continue;
+      if (other.from > from) parts.push({ ...range, from, to: other.from - 1 });
+      from = other.to + 1;
+    }
+    return from <= range.to ? [...parts, { ...range, from }] : parts;
+  });
+}
+
+/** Adds the offsets of `gap` that are in no gap yet. */
+export function withGap(gaps: readonly Gap[], gap: Gap): Gap[] {
+  return [...gaps, ...without([gap], gaps)].sort((a, b) => a.from - b.from);
 }
 
 /** The gap that contains this offset. */

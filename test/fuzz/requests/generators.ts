@@ -48,6 +48,7 @@ export const leaderCommands = [
     'receivers.choices',
     'restart.expire',
     'pruned.expire',
+    'events.lose',
   ],
   ...['outage.begin', 'outage.end', 'warning.begin', 'warning.end', 'warning.sent', 'session.expire'],
   ...['node.rateWarning', 'problems.expire', 'targets.assign', 'cron.deadlines'],

@@ -237,6 +237,7 @@ test('an unreadable event is retried with a delay', async () => {
     first: 1,
     last: 1,
     gapAt: () => undefined,
+    holds: () => true,
     diskPages: log.diskPages,
     readRecent: () => undefined,
     read: async () => {

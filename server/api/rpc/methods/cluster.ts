@@ -131,6 +131,8 @@ function restricted({ gaps: _, ...full }: RpcCalls['status']['answer']): RpcCall
  */
 function statusFor({ context, caller }: MethodRequest): RpcCalls['status']['answer'] {
   const full = status(context);
+  const lacking = caller.kind === 'server' ? context.consensus()?.events.lacking : undefined;
+  if (lacking !== undefined) return { ...full, lacking };
   if (!isOutsider(caller)) return full;
   return { ...full, leader: full.leader && hidden, peers: full.peers.map(() => hidden) };
 }

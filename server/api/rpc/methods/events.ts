@@ -95,11 +95,11 @@ async function searchWholeLog(search: EventSearch, request: MethodRequest): Prom
   // The search has skipped the damaged events. Another server may have them, or else they are a gap.
   if (events.damage.length > damageBefore) return searchWholeLog(search, request);
   const reason = 'these events are missing on the server that answered';
-  const lacking = missing === null ? [] : [{ from: missing.from, to: events.first - 1, reason }];
+  const lacking = events.allMissing.map((range) => ({ ...range, reason }));
   return {
     ...found,
     ...(search.timeline && { isTimeline: true }),
-    gaps: [...lacking, ...fsm.state.events.gaps],
+    gaps: [...lacking, ...events.gaps].sort((a, b) => a.from - b.from),
     logId: events.logId,
   };
 }

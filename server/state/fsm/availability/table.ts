@@ -91,11 +91,12 @@ export const availabilityTable = defineTable({
     const leaderless = Kind === 'leader.elected' ? change.state.leaderless.at(-1) : undefined;
     if (leaderless?.[1] !== change.wallMs) return false;
     recordLeaderless(change, leaderless[0]);
-    if (Date.parse(change.state.events.gaps.at(-1)?.time ?? '') >= leaderless[0]) forgetAbsence(change);
+    const skipped = change.state.events.gaps.findLast(({ isLost }) => !isLost);
+    if (Date.parse(skipped?.time ?? '') >= leaderless[0]) forgetAbsence(change);
     return false;
   },
   onCatalogChange(change, changes) {
-    if (change.gap !== null) forgetAbsence(change);
+    if (change.gap !== null && !change.gap.isLost) forgetAbsence(change);
     recordChanges(change, changes);
   },
 });

@@ -1,18 +1,19 @@
 /**
- * Commands that trim the event log, skip offsets, or add a note. This table has no state of its own: the offsets are in
- * `StateHead`, because every table can emit events.
+ * Commands that trim the event log, skip offsets, record lost events, or add a note. This table has no state of its
+ * own: the offsets are in `StateHead`, because every table can emit events.
  */
 
 import * as z from 'zod';
 import { boundedComment, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
-import { nextOffsetAfterGap } from '../offset-gaps.ts';
+import { lostGap, nextOffsetAfterGap, withGap } from '../offset-gaps.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 import { type SkippedIndexesState, skipLostHistory } from './skipped-indexes.ts';
 
 const trimBody = z.object({ firstKept: count });
 const skipBody = z.object({ to: count, reason: shortenedText });
+const loseBody = z.object({ from: count, to: count });
 const noteBody = z.object({ text: boundedComment, node: boundedName, service: boundedName });
 
 export const eventsTable = defineTable({
@@ -23,6 +24,7 @@ export const eventsTable = defineTable({
   commands: {
     'events.trim': { schema: trimBody, apply: applyTrim },
     'events.skip': { schema: skipBody, apply: applySkip },
+    'events.lose': { level: 9, schema: loseBody, apply: applyLose },
     'note.add': { schema: noteBody, apply: applyNote },
   },
 });
@@ -46,6 +48,16 @@ function applyTrim(change: Change, body: z.infer<typeof trimBody>): ApplyResult 
   events.gaps = events.gaps.filter(({ to }) => to >= first);
   events.hours = events.hours.filter(({ offset }) => offset >= first);
   change.trimmedTo = first;
+  return {};
+}
+
+/** Turns events that no server has any more into a gap: see `server/events/lost-events.ts`. */
+function applyLose(change: Change, body: z.infer<typeof loseBody>): ApplyResult {
+  const { events } = change.state;
+  const [from, to] = [Math.max(body.from, events.first), Math.min(body.to, events.last)];
+  if (from > to) return unchanged;
+  change.gap = lostGap({ from, to }, change.time);
+  events.gaps = withGap(events.gaps, change.gap);
   return {};
 }
 

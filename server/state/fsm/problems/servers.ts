@@ -10,6 +10,9 @@ import { isLimitName, sharedLimits } from '../shared-limits.ts';
 import type { State } from '../state.ts';
 import { problemSubjectOf } from './subject.ts';
 
+/** The subject of a warning about damaged events begins with this. */
+export const eventsSubject = 'events ';
+
 /**
  * Returns the node, check id and check name under which a warning of the servers is listed, as if the warning
  * were a failing check. Silences match `node` and `check`, and the titles of notifications show `name`.
@@ -17,7 +20,7 @@ import { problemSubjectOf } from './subject.ts';
 export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'node' | 'subject'>) {
   const names = {
     voter: 'Raft voter',
-    disk: 'Free space of data_dir',
+    disk: subject.startsWith(eventsSubject) ? 'Event log' : 'Free space of data_dir',
     delivery: subject === '' ? 'Delivery of notifications' : deliveryNamePrefix + subject,
     notify: 'Notifications',
     config: subject === 'definitions' ? 'Applied definitions' : 'Configuration of notifications',

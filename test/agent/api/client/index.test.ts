@@ -183,6 +183,17 @@ test('a new event log is a gap followed by all its events, unless another agent 
   expect(await take(client.read({ after: 3, log: 'log-1' }), 2)).toEqual(['0-0', 1]);
 });
 
+test('`read` throws if the servers stop delivering before the end of the log', async () => {
+  const client = connect('http://127.0.0.1:1', {
+    fetch: async (url) => {
+      const Position = new URL(String(url)).searchParams.has('after') ? 22 : 202;
+      const headers = { 'X-Rollcall-Log': 'log-1', 'X-Rollcall-Offset': `${Position}` };
+      return new Response(`${JSON.stringify({ Position })}\n`, { headers });
+    },
+  });
+  await expect(take(client.read({ after: 0 }))).rejects.toThrow('no running server has event 23');
+});
+
 test('an invalid request throws and is not retried', async () => {
   const on = await startApi();
   const client = connect(on.url(''));

@@ -5,6 +5,7 @@ import { downloadEvents, eventsIn } from '../../../../agent/cli/backup/saved-eve
 import type { Api } from '../../../../agent/cli/http-api.ts';
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, at) => from + at);
+const isIn = ([from, to]: readonly [number, number], offset: number) => from <= offset && offset <= to;
 const gaps = [{ from: 1_501, to: 9_000, reason: 'restored' }];
 const log = { logId: 'log', first: 1, last: 11_500, wallMs: 0, gaps, hours: [] };
 const all = [...range(1, 1_500), ...range(9_001, 11_500)];
@@ -15,8 +16,10 @@ interface Server {
   readonly packsAfter?: number;
   /** Retention has removed the events up to here since the snapshot. */
   readonly trimmedTo?: number;
-  /** The disk has lost the events up to here. */
-  readonly lostTo?: number;
+  /** No running server has these events, so a reader waits at them. */
+  readonly missing?: readonly [from: number, to: number];
+  /** These events have become a gap since the snapshot. */
+  readonly lost?: readonly [from: number, to: number];
   mayRead?(offset: number): boolean;
   /** The server stops during this request. */
   readonly stopsAt?: number;
@@ -27,7 +30,8 @@ interface Server {
 async function saved({
   packsAfter = Infinity,
   trimmedTo = 0,
-  lostTo = 0,
+  missing = [0, 0],
+  lost = [0, 0],
   mayRead = () => true,
   stopsAt = Infinity,
   bytesMax,
@@ -44,13 +48,15 @@ async function saved({
     }
     const [after, limit] = [Number(query.after), Number(query.limit)];
     if (++requests > stopsAt) throw new Error('connection refused');
-    if (requests === stopsAt || after < lostTo)
-      return Readable.from([Buffer.from(`{"Position":${after}}\n`)]);
+    if (requests === stopsAt) return Readable.from([Buffer.from(`{"Position":${after}}\n`)]);
+    if (after < missing[1] && after + limit >= missing[0])
+      return Readable.from([Buffer.from(`{"Position":${Math.max(after, missing[0] - 1)}}\n`)]);
     const offsets = [...all, 11_501].filter(
-      (offset) => offset > Math.max(after, trimmedTo) && mayRead(offset),
+      (offset) => offset > Math.max(after, trimmedTo) && mayRead(offset) && !isIn(lost, offset),
     );
     const records = [
       ...(after > 0 && after < trimmedTo ? [{ Gap: { From: after + 1, To: trimmedTo, Reason: '' } }] : []),
+      ...(after < lost[1] ? [{ Gap: { From: Math.max(after + 1, lost[0]), To: lost[1], Reason: '' } }] : []),
       // Evidence may look like a record of a gap.
       ...offsets
         .slice(0, limit)
@@ -59,7 +65,12 @@ async function saved({
     ];
     return Readable.from(records.map((record) => Buffer.from(`${JSON.stringify(record)}\n`)));
   };
-  const { bytes, count, ...texts } = await downloadEvents({ download } as unknown as Api, log, bytesMax);
+  const json = async () => ({ Gaps: [missing, lost].map(([From, To]) => ({ From, To, Reason: '' })) });
+  const { bytes, count, ...texts } = await downloadEvents(
+    { download, json } as unknown as Api,
+    log,
+    bytesMax,
+  );
   const events = await Array.fromAsync(eventsIn(bytes));
   expect(events.filter((event) => event.Output === Output)).toHaveLength(count);
   return { offsets: events.map(({ Offset }) => Offset), ...texts };
@@ -71,7 +82,6 @@ test.each<[string, Server, number, string]>([
   ['compresses only the newer ones, because it has joined later', { packsAfter: 2_000 }, 0, ''],
   ['removes old events meanwhile', { trimmedTo: 700 }, 700, ''],
   ['removes its very first events meanwhile', { trimmedTo: 20 }, 20, ''],
-  ['has lost old events', { lostTo: 100 }, 500, '500 of 4000 events: no running server has event 2'],
   ['stops', { stopsAt: 3 }, 9_500, '2000 of 4000 events: connection refused'],
   [
     'hides events from the token',
@@ -81,6 +91,21 @@ test.each<[string, Server, number, string]>([
   ],
 ])('the events in the backup of a server that %s', async (_, server, after, lacking) => {
   expect(await saved(server)).toEqual({ offsets: all.filter((offset) => offset > after), lacking, note: '' });
+});
+
+test.each(
+  (['missing', 'lost'] as const).flatMap((kind) => [
+    [kind, 1, 100] as const,
+    [kind, 23, 24] as const,
+    [kind, 9_100, 11_000] as const,
+    [kind, 11_490, 11_500] as const,
+  ]),
+)('a backup has all events around the %s events %d to %d, and is incomplete', async (kind, from, to) => {
+  expect(await saved({ [kind]: [from, to] })).toEqual({
+    offsets: all.filter((offset) => !isIn([from, to], offset)),
+    lacking: `${to - from + 1} of 4000 events: no running server has the events ${from} to ${to}`,
+    note: '',
+  });
 });
 
 test('the limit of a backup leaves old events out, but does not make it incomplete', async () => {
