@@ -270,7 +270,8 @@ export class FakeServer implements Rpc {
         .slice(0, limit)
         .map(StoredEvent.from);
     const range = { logId: this.logId, first: this.firstKept, last: this.lastOffset };
-    const events = { ...range, missing: null, damage: [], read };
+    const { gaps } = this.#fsm.state.events;
+    const events = { ...range, missing: null, allMissing: [], gaps, damage: [], read };
     const consensus = { fsm: this.#fsm, events, history: { index: new EventIndex(events, realClock) } };
     const request = { consensus, context: { clock: realClock }, caller: { access: () => this.access } };
     const { parse, handle } = realMethods[method];

@@ -21,10 +21,11 @@ function serverFrom(
     syntheticLog(20, () => ({})),
     { first },
   );
+  const allMissing = first === 1 ? [] : [{ from: 1, to: first - 1 }];
   const consensus = {
     history: { index: new EventIndex(log, clock) },
     fsm: { state: { catalog: new Catalog(), events: { gaps: [] } } },
-    events: { first, logId: '', damage: [], missing: first === 1 ? null : { from: 1, to: first - 1 } },
+    events: { first, logId: '', damage: [], gaps: [], allMissing, missing: allMissing[0] ?? null },
   };
   const call = (id: string) => async (method: 'status' | 'events.search') => {
     const other = others[id];
