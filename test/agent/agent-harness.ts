@@ -74,7 +74,7 @@ export class AgentHarness {
       host,
       folder,
       logger,
-      ...(config.server && { startServer }),
+      startServer: config.server ? startServer : null,
       keys: config.encrypt === null ? [] : [config.encrypt],
       readConfig: () => this.#read(),
       configSignature: () => signatureOf([join(this.folder, 'agent.yaml')]),

@@ -20,7 +20,7 @@ import type { LeaderContext } from '../context.ts';
 import { failureTolerance } from '../server-health.ts';
 import { findDifferences } from './config-differences.ts';
 import type { ProbeResult, ProgressProbes } from './progress-probes.ts';
-import { retryPauseMs } from './warning-sender.ts';
+import { retryPauseMs } from './retry-pause.ts';
 
 export interface MonitorContext {
   readonly leader: LeaderContext;

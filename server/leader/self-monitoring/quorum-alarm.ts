@@ -26,8 +26,8 @@ import type { SkippedEntries } from '../../raft/consensus/skipped-entries.ts';
 import { isEnrolledAgent, verifiedAddress } from '../../state/catalog/verified-address.ts';
 import type { QueuedNotification } from '../../state/fsm/notify/notifications.ts';
 import { type DiskProbe, diskTimeoutMs, slowDiskAdvice } from './disk-probe.ts';
+import { retryPauseMs } from './retry-pause.ts';
 import type { SentAlarms } from './sent-alarms.ts';
-import { retryPauseMs } from './warning-sender.ts';
 
 export interface QuorumAlarmOptions {
   readonly id: ServerId;

@@ -14,10 +14,9 @@ import { namedAlertsMax } from '../../notify/alert-list.ts';
 import { alertOf } from '../../notify/decide/alerts/new-alert.ts';
 import { settleMs } from '../../notify/decide/alerts/pending.ts';
 import type { Delivery } from '../../notify/deliver/delivery.ts';
-import { refusedPauseMs } from '../../notify/deliver/outbox.ts';
 import { traitsOf } from '../../notify/deliver/receiver-traits.ts';
 import type { NotifyTask } from '../../notify/leader-task.ts';
-import type { Alert, DeliveryResult, Notification, Receiver } from '../../notify/notification.ts';
+import type { Alert, Notification, Receiver } from '../../notify/notification.ts';
 import { missedBy } from '../../notify/records/missed-alerts.ts';
 import { missedText } from '../../notify/word/missed-text.ts';
 import { notificationOf } from '../../notify/word/render.ts';
@@ -31,8 +30,8 @@ import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';
 import { forgottenAfterMs, forgottenProblems } from './forgotten-maintenance.ts';
+import { retryPauseMs } from './retry-pause.ts';
 
-const retryMs = 5_000;
 const rejectedRetryMs = 60_000;
 /**
  * Delay before a configuration difference is notified, because the servers always differ for a while when a
@@ -55,14 +54,6 @@ interface Told {
   readonly isEndRejected?: boolean;
   /** Set if the warning was not sent, because another one stood for it. */
   readonly wasCovered?: boolean;
-}
-
-/** Returns how long the sender waits before it sends a warning again that a receiver has not accepted. */
-export function retryPauseMs(result: Extract<DeliveryResult, { kind: 'retry' }>, failingMs: number): number {
-  const { afterMs, unauthorized, rateLimited } = result;
-  return unauthorized || rateLimited
-    ? Math.max(afterMs ?? 0, refusedPauseMs(failingMs))
-    : (afterMs ?? retryMs);
 }
 
 /** Whether the warning has not lasted long enough to be notified at `wallMs` (Unix milliseconds). */
