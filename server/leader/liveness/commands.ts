@@ -67,17 +67,27 @@ export function exitCommand(facts: RowFacts): CommandBody {
   const exits = currentExits(facts);
   // Take the latest of the observed times, because a member that was cut off itself has seen the node as
   // failed for too long.
-  const agoMs = Math.min(...exits.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
+  const seen = exits.length > 0 ? exits : leavesOfUnknownRun(facts);
+  const agoMs = Math.min(...seen.map(({ fromAgoMs }) => fromAgoMs).filter((ms) => ms > leadingMs + 1));
   const late = Number.isFinite(agoMs) ? { observedWallMs: wallMsOf(agoMs, wallMs) } : {};
   if (isLeaveUnconfirmed(facts, exits))
     return { ...leaveCommand(row, 'leave'), ...late, isUnconfirmed: true };
   if (hasLeft(facts, exits)) return { ...leaveCommand(row, 'leave'), ...late };
   return {
     ...failCommand(row, bestEvidence(facts, exits)?.evidence ?? serversEvidence(facts)),
-    ...late,
+    ...(exits.length > 0 && late),
     ...(exits.length === 0 && estimate && { estimate }),
     ...lastContact(facts),
   };
+}
+
+/**
+ * Returns the leaves that look outdated only by the incarnation in the catalog. An agent that has restarted
+ * while there was no leader can have a lower one.
+ */
+function leavesOfUnknownRun(facts: RowFacts): Observation[] {
+  const exits = currentExits({ ...facts, row: { ...facts.row, incarnation: 0 } });
+  return exits.filter(({ state }) => state === 'left');
 }
 
 /** Returns when a server last heard from the node, if the servers that have replied know that. */
