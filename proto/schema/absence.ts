@@ -30,3 +30,11 @@ export interface ProcessKill {
   /** True if the process was killed because memory ran out. */
   readonly outOfMemory: boolean;
 }
+
+/**
+ * Whether an agent knows exactly when an absence with this reason began. It saves the time of an orderly stop,
+ * and measures a pause.
+ */
+export function isStartMeasured(reason: AbsenceReason | null | undefined): boolean {
+  return reason === 'agent_restarted' || reason === 'host_rebooted' || reason === 'paused';
+}

@@ -258,6 +258,12 @@ export const absenceEvidenceFields = {
     isOptional: true,
     description: 'How long the host was really gone, in milliseconds.',
   },
+  Rebooted: {
+    type: 'bool',
+    isOptional: true,
+    description:
+      'True if the host still answered after its agent had crashed or was killed, and has rebooted since. `Absence` is then missing, because none of its values fits.',
+  },
   Signal: {
     type: 'string',
     isOptional: true,

@@ -30,11 +30,18 @@ export function absenceSentence(
   evidence: AbsenceEvidence | null | undefined,
   { precision, isEstimated = false }: { readonly precision?: 'cut'; readonly isEstimated?: boolean } = {},
 ): string {
-  if (evidence?.Absence === undefined) return '';
-  const { Absence, AbsentMs } = evidence;
-  const cause = (Absence === 'agent_killed' && killText(evidence)) || causes[Absence];
+  const cause = causeOf(evidence ?? {});
+  if (cause === '') return '';
+  const AbsentMs = evidence?.AbsentMs;
   if (AbsentMs === undefined) return `Was gone: ${cause}.`;
   return `Gone for ${about(isEstimated)}${durationText(AbsentMs, precision)}: ${cause}.`;
+}
+
+function causeOf(evidence: AbsenceEvidence): string {
+  const { Absence, Rebooted } = evidence;
+  if (Absence === undefined)
+    return Rebooted ? 'the agent crashed or was killed, and the host has rebooted since' : '';
+  return (Absence === 'agent_killed' && killText(evidence)) || causes[Absence];
 }
 
 /** Returns '' if the service manager has not said how the process ended. */

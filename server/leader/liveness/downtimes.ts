@@ -4,6 +4,7 @@
  * has logged, or is logged as a new absence if no leader has noticed that the agent was gone.
  */
 
+import { isStartMeasured, runSaveIntervalMs } from '../../../proto/schema/absence.ts';
 import type { NodeRow } from '../../../proto/schema/catalog.ts';
 import { serfHealth } from '../../../proto/schema/constants.ts';
 import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
@@ -13,12 +14,14 @@ import { diskSaveMsMax } from '../../raft/consensus/last-leader.ts';
 import { isReturnRecorded, type NodeExit } from '../../state/fsm/catalog/node-exits.ts';
 import { lastChangeWallMs } from '../../state/fsm/cluster/clock.ts';
 import type { CommandBody } from '../../state/fsm/command.ts';
+import { rebootEvidence } from '../../state/fsm/catalog/node-event-fields.ts';
+import { ruleOf } from '../../state/fsm/former-rules.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import { wallMsOf } from './observation.ts';
 import { estimateCrash } from './unseen-exits.ts';
 
-type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless' | 'servers' | 'clock'>;
+type Log = Pick<State, 'catalog' | 'nodeExits' | 'leaderless' | 'servers' | 'clock' | 'formerRules'>;
 type Absence = NonNullable<NodeExit['current']>;
 
 /**
@@ -54,6 +57,8 @@ const heardInDowntimeMs = 10_000;
 const contactToFailureMs = 25_000;
 /** A running agent notices within this time that the servers are gone, and then keeps an exact record. */
 const serversMissedMs = 30_000;
+/** The time in which the servers notice that the port of a killed agent is closed. */
+const refusalMs = 2_000;
 
 /**
  * How much longer than gossip the servers may need to notice that this host is gone or back. Elections can
@@ -84,13 +89,15 @@ function boundsOf({ catalog }: Log, node: string, absence: Absence, wallMs: numb
  * Dates the start of a downtime before which the agent was idle, and had saved its record up to ten minutes
  * earlier. The start is `contactWallMs`, the last contact with the servers. If the servers went down together
  * with the host, the start is the time at which they lost their leader, which a single server dates up to a
- * minute early. Returns null if neither is known.
+ * minute early. Returns null if neither is known. `unseenUntilWallMs` is set if the host was logged as failed
+ * at that time, by a leader that had never seen it.
  */
 function dateByServers(
   log: Log,
   downtime: Downtime,
   wallMs: number,
   contactWallMs?: number,
+  unseenUntilWallMs = 0,
 ): Downtime | null {
   const { fromAgoMs, untilAgoMs, uptimeMs = 0, startWithinMs } = downtime;
   if (startWithinMs === undefined) return downtime;
@@ -102,7 +109,11 @@ function dateByServers(
       lostWallMs < returnedWallMs &&
       electedWallMs >= Math.min(bootedWallMs, Math.max(lostWallMs, savedWallMs) + serversMissedMs),
   );
-  const startWallMs = contactWallMs ?? lost?.[0];
+  // However short this time without a leader was, the host did not come back from it.
+  const unseenSince = log.leaderless.findLast(
+    ([, electedWallMs]) => savedWallMs < electedWallMs && electedWallMs <= unseenUntilWallMs,
+  );
+  const startWallMs = contactWallMs ?? (lost ?? unseenSince)?.[0];
   // The record of a single server is exact enough by itself.
   if (startWallMs === undefined)
     return startWithinMs <= diskSaveMsMax ? startingAt(downtime, fromAgoMs) : null;
@@ -134,8 +145,11 @@ export function explainReturn(
   const { endAgoMs, startAgoMs } = boundsOf(log, node, absence, wallMs);
   const reported = gaps.filter(({ untilAgoMs }) => untilAgoMs <= endAgoMs);
   // The servers keep no last contact for a closed connection, but they notice a closed port within seconds.
-  const { refusedWallMs, contactWallMs = refusedWallMs && wallMs - endAgoMs } = absence;
-  const dated = reported.map((downtime) => dateByServers(log, downtime, wallMs, contactWallMs));
+  // That does not hold if they were down when the port closed.
+  const isClosingSeen = absence.refusedWallMs !== undefined && absence.estimate === undefined;
+  const { contactWallMs = isClosingSeen ? wallMs - endAgoMs : undefined } = absence;
+  const unseenUntilWallMs = absence.estimate?.latestWallMs;
+  const dated = reported.map((each) => dateByServers(log, each, wallMs, contactWallMs, unseenUntilWallMs));
   // Without a date, the logged failure is near enough to tell the reason, but not the duration.
   const overlapping = reported.map((downtime, at) => dated[at] ?? startingAt(downtime, endAgoMs));
   if (overlapping.length === 0) {
@@ -164,14 +178,29 @@ export function explainReturn(
     )
     .reduce((sum, each) => sum + each);
   if (ranUnseenMs > unseenMsMax(log, node, absence, merged)) return null;
-  const whole = { ...first, untilAgoMs: merged.at(-1)!.untilAgoMs };
-  const isReasonWrong =
-    merged.some((downtime) => contradicts(downtime, first)) || hasHostOutlivedAgent(absence, first, wallMs);
-  const evidence = evidenceOf(isReasonWrong ? { ...whole, reason: null, kill: null } : whole);
+  const whole = {
+    ...(isClosingSeen && isKilledAt(first, exitAgoMs) ? startingAt(first, exitAgoMs) : first),
+    untilAgoMs: merged.at(-1)!.untilAgoMs,
+  };
+  const hasOutlived = hasHostOutlivedAgent(absence, first, wallMs);
+  const isReasonWrong = hasOutlived || merged.some((downtime) => contradicts(downtime, first));
+  const evidence = {
+    ...evidenceOf(isReasonWrong ? { ...whole, reason: null, kill: null } : whole),
+    ...(hasOutlived && ruleOf(log, rebootEvidence)()),
+  };
   const isWhole = first.fromAgoMs >= startAgoMs && dated.includes(first);
   if (isWhole && mayStateDurations(log, wallMs) && !wasHeardDuring(absence, first, wallMs)) return evidence;
   const { AbsentMs: _, ...reason } = evidence;
-  return reason.Absence === undefined ? null : reason;
+  return reason.Absence === undefined && !reason.Rebooted ? null : reason;
+}
+
+/**
+ * Whether the closed port that the servers saw `exitAgoMs` ago can be the end of this run. The agent knows only
+ * its last save, which is then further from the truth than the time in the event log.
+ */
+function isKilledAt({ reason, fromAgoMs, untilAgoMs }: Downtime, exitAgoMs: number): boolean {
+  const wasJustSaved = fromAgoMs - exitAgoMs <= runSaveIntervalMs + refusalMs;
+  return !isStartMeasured(reason) && wasJustSaved && untilAgoMs < exitAgoMs - transitMs;
 }
 
 /**
@@ -276,9 +305,8 @@ export function absenceCommand(
   const state = remote?.sleeps || isCordoned(row) ? 'left' : downtime.state;
   const command = { kind: 'node.absence', node, nodeId, state, returnedWallMs } as const;
   if (isStartCredible(log, node, downtime, returnedWallMs, wallMs)) {
-    // An agent saves the time of an orderly stop, and measures a pause.
     const start =
-      downtime.state === 'left' || isOrderlyStop(downtime) || downtime.reason === 'paused'
+      downtime.state === 'left' || isStartMeasured(downtime.reason)
         ? { goneWallMs: fromWallMs }
         : estimateCrash(log, row, { reported, dated: downtime }, wallMs);
     const evidence = { ...evidenceOf(downtime), AbsentMs: returnedWallMs - start.goneWallMs };

@@ -1,11 +1,12 @@
 /** What level 9 has changed in the health of instances, and in the times at which it changes. */
 import { factsOfUnseenHost } from '../fsm/availability/health.ts';
-import { withAbsence } from '../fsm/availability/record.ts';
+import { lastAbsenceOf, withAbsence } from '../fsm/availability/record.ts';
 import { withUnrecordedSpan } from '../fsm/availability/time.ts';
 import { changeTimeOf } from '../fsm/catalog/checks.ts';
 import { severityTimeOf } from '../fsm/notify/subscriber-updates.ts';
 import { hostFactsOf } from '../fsm/problems/host-facts.ts';
-import { causeOf } from '../fsm/problems/service-times.ts';
+import { onHostReturned } from '../fsm/problems/returned-hosts.ts';
+import { causeOfTurn } from '../fsm/problems/service-times.ts';
 import { type StepPart, was } from './step.ts';
 
 export const health: StepPart = {
@@ -17,7 +18,10 @@ export const health: StepPart = {
       catalog.node(node)?.remote ? ObservedAt : '',
     ),
     // The problem of a service began and ended when the servers learned of its cause.
-    was(causeOf, () => undefined),
+    was(causeOfTurn, () => undefined),
+    // What an agent reported after its return had no effect on the time before.
+    was(onHostReturned, () => {}),
+    was(lastAbsenceOf, () => undefined),
     // A new severity had only the time of its event.
     was(severityTimeOf, () => ''),
     // An absence of the servers was unknown even for what stayed down. The earlier ones remain so.

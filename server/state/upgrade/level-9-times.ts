@@ -4,10 +4,17 @@
  * logged.
  */
 
+import { rebootEvidence } from '../fsm/catalog/node-event-fields.ts';
 import { dateAbsence, observedTime } from '../fsm/catalog/nodes.ts';
 import { keptEstimate } from '../fsm/estimates.ts';
 import { type StepPart, was } from './step.ts';
 
 export const times: StepPart = {
-  formerRules: [was(keptEstimate, () => undefined), was(observedTime, () => ''), was(dateAbsence, () => {})],
+  formerRules: [
+    was(keptEstimate, () => undefined),
+    was(observedTime, () => ''),
+    was(dateAbsence, () => {}),
+    // Earlier servers drop all evidence that has an unknown key.
+    was(rebootEvidence, () => ({})),
+  ],
 };

@@ -50,6 +50,9 @@ export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]
     );
     const isClear = absences.length === 1 && !history.disturbed.overlaps(goneMs - 30_000, timesOf(event)[0]!);
     const { Absence, AbsentMs } = evidence;
+    // A killed agent counts as gone from the moment at which the servers saw its closed port.
+    const isDatedByServers =
+      exit.Estimate !== undefined || (exit.Evidence as { Reason?: string } | null)?.Reason === 'refused';
     const isTrue =
       Absence === 'unreachable'
         ? (AbsentMs === undefined || isLastContact(history, returnedMs - AbsentMs, goneMs)) &&
@@ -57,9 +60,7 @@ export function wrongReason(history: NodeHistory, events: readonly HealthEvent[]
         : AbsentMs === undefined
           ? Absence === undefined || absences.some((absence) => trueReason(absence) === Absence)
           : absences.some((first, at) =>
-              absences
-                .slice(at)
-                .some((last) => fits(evidence, first, last, history, exit.Estimate !== undefined)),
+              absences.slice(at).some((last) => fits(evidence, first, last, history, isDatedByServers)),
             );
     const mayLackDuration = Absence === 'host_crashed' && absences[0]?.isClient;
     if (!isTrue || (AbsentMs === undefined && isClear && !mayLackDuration))
@@ -85,7 +86,7 @@ function fits(
   first: Absence,
   last: Absence,
   { cutOff }: NodeHistory,
-  isEstimated: boolean,
+  isDatedByServers: boolean,
 ): boolean {
   const excessMs = AbsentMs - (last.untilMs - first.fromMs);
   const earlyMs = first.cause === 'kill' ? earlyMsOf(first) : 0;
@@ -94,7 +95,7 @@ function fits(
   const hasSeveralCauses = first !== last || cutOff.covers(first.fromMs, first.fromMs);
   const isReasonRight = Absence === trueReason(first) || (Absence === undefined && hasSeveralCauses);
   // An estimate may be the moment at which the servers went down, before they could notice the crash.
-  const lateMs = isEstimated ? verdictMs : timerMs;
+  const lateMs = isDatedByServers ? verdictMs : timerMs;
   return isReasonRight && excessMs >= -lateMs && excessMs <= earlyMs + startMs;
 }
 

@@ -235,7 +235,7 @@ test('each host that returns says why it was gone, unless its disk was full', as
   expect(returnsOf(system)).toEqual({
     a1: { Absence: 'host_crashed', AbsentMs: between(40_000, 45_500) },
     a2: { Absence: 'host_rebooted', AbsentMs: between(40_000, 40_500) },
-    a3: { Absence: 'agent_killed', AbsentMs: between(40_000, 45_500) },
+    a3: { Absence: 'agent_killed', AbsentMs: between(38_000, 40_500) },
     a4: { Absence: 'agent_restarted', AbsentMs: between(40_000, 40_500) },
     a5: { Absence: 'paused', AbsentMs: between(39_000, 40_500) },
     a6: { Absence: 'unreachable', AbsentMs: between(40_000, 55_000) },
@@ -321,7 +321,7 @@ test('a host that boots long after the others tells the whole length of the powe
   await clock.settleFor(20_000);
   expect(exitsOfClients()).toEqual(['a1 failed', 'a2 failed', 'a3 failed', 'a4 failed']);
   expect(returnsOf(system).a1).toEqual({ Absence: 'host_crashed', AbsentMs: expect.closeTo(432_500, -4) });
-  expect(recoveryDurations(system)).toEqual(new Set(['about 5 min', '7 min']));
+  expect(recoveryDurations(system)).toEqual(new Set(['about 5 min', 'about 7 min']));
 });
 
 test('an agent that was killed before its host was rebooted does not blame the power', async () => {
@@ -332,7 +332,7 @@ test('an agent that was killed before its host was rebooted does not blame the p
   killed.host.crash('all');
   killed.start();
   await clock.settleFor(5_000);
-  expect(returnsOf(system)).toEqual({ a1: { AbsentMs: expect.closeTo(12_500, -4) } });
+  expect(returnsOf(system)).toEqual({ a1: { Rebooted: true, AbsentMs: expect.closeTo(10_000, -4) } });
 });
 
 test('a host that boots with its clock a minute ahead gives no length that the servers know to be wrong', async () => {

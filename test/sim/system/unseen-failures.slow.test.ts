@@ -2,8 +2,9 @@
 import { expect, test } from 'vitest';
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import { wallStartMs } from '../machine/clock.ts';
-import { WholeSystem } from './cluster.ts';
+import { configOf, WholeSystem } from './cluster.ts';
 import type { SystemHost } from './host.ts';
+import { checkOf } from './planned-work.ts';
 
 async function start(servers: number, agents: number) {
   const system = await WholeSystem.create({ seed: 'unseen', servers, agents, settings: { notify: null } });
@@ -26,7 +27,15 @@ async function start(servers: number, agents: number) {
       return failed;
     };
   };
-  return { system, clock, newest, end };
+  /** Returns the down times of a host or service in the report. */
+  const downTimes = async (name: string) => {
+    const all = { kind: '', text: '', offset: 0, limit: null, sinceWallMs: 0, untilWallMs: null } as const;
+    const query = { ...all, names: [name], dayStartsWallMs: [], withIncidents: true };
+    const report = system.servers[0]!.api!.rpc.call('availability.report', query);
+    await clock.settleFor(1_000);
+    return (await report).rows[0]!.incidents;
+  };
+  return { system, clock, newest, end, downTimes };
 }
 
 function timeOf({ ObservedAt, Time }: HealthEvent): number {
@@ -110,4 +119,59 @@ test('an agent that returns while the server is down has recovered at that time'
   // An agent that finds no server waits a few seconds before its run begins.
   expect(lateMs).toBeGreaterThanOrEqual(0);
   expect(lateMs).toBeLessThan(10_000);
+});
+
+test.each([
+  ['kill', 'the agent crashed or was killed, and the host has rebooted since'],
+  ['power', 'the host lost power or crashed, and has booted again'],
+] as const)(
+  'a host that boots long after the server was down for the whole time: %s',
+  async (how, reason) => {
+    const { system, clock, newest, end, downTimes } = await start(1, 1);
+    const [server, client] = system.hosts as [SystemHost, SystemHost];
+    await clock.settleFor(120_000);
+    const endedWallMs = wallStartMs + clock.nowMs();
+    server.end('kill');
+    const failure = end(client, how);
+    await clock.settleFor(15_000);
+    server.start();
+    await clock.settleFor(85_000);
+    failure();
+    client.host.crash('all');
+    client.start();
+    await clock.settleFor(20_000);
+    const recovered = newest('node.recovered', client.name);
+    expect(recovered.Output).toBe(`Gone for about 2 min: ${reason}.`);
+    const [down] = await downTimes(client.name);
+    expect(Math.abs(down!.fromWallMs - endedWallMs)).toBeLessThan(5_000);
+    expect(down!.untilWallMs).toBe(timeOf(recovered));
+  },
+);
+
+test('a service that recovers before its agent stops, while the server is down, has recovered then', async () => {
+  const { system, clock, downTimes } = await start(1, 2);
+  const [server, , client] = system.hosts as [SystemHost, SystemHost, SystemHost];
+  const { services, checks } = await configOf({}, { services: [{ name: 'db', checks: [checkOf('db')] }] });
+  client.configure = (config) => ({ ...config, services, checks });
+  system.devices.add('db');
+  void client.reload();
+  await clock.settleFor(20_000);
+  system.devices.set('db', false);
+  await clock.settleFor(90_000);
+  server.stop();
+  await clock.settleFor(6_000);
+  system.devices.set('db', true);
+  await clock.settleFor(15_000);
+  client.stop();
+  await clock.settleFor(8_000);
+  server.start();
+  await clock.settleFor(45_000);
+  client.start();
+  await clock.settleFor(20_000);
+  const ends = system.referenceLog.events.filter(
+    ({ Kind, ServiceName }) => Kind === 'problem.resolved' && ServiceName === 'db',
+  );
+  const downs = await downTimes('db');
+  expect(downs).toHaveLength(1);
+  expect(ends.map(timeOf)).toEqual([downs[0]!.untilWallMs, downs[0]!.untilWallMs]);
 });

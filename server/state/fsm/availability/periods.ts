@@ -107,10 +107,13 @@ export function joined(periods: readonly Period[]): Period[] {
  * - `down` in an absence of the servers, and if an agent reported later that the failure began or ended during
  *   the span. A jump of the clock adds no down time.
  * - `maintenance` and `absent`.
+ * - Any status from a recovery in an absence of the servers on. The agent that has reported the recovery would
+ *   have reported a further failure too.
  */
 export function withUnrecordedSpans(periods: readonly Period[], spans: readonly UnrecordedSpan[]): Period[] {
   const result: Period[] = [];
   let first = 0;
+  let downUntilMs = Number.NEGATIVE_INFINITY;
   for (const { fromMs, untilMs, status } of joined(periods)) {
     let restMs = fromMs;
     while (first < spans.length && spans[first]!.untilRecordedMs <= fromMs) first += 1;
@@ -119,12 +122,14 @@ export function withUnrecordedSpans(periods: readonly Period[], spans: readonly 
       const span = spans[at]!;
       const isReported = fromMs > span.fromRecordedMs || untilMs < span.untilRecordedMs;
       if (status === 'down' && (span.isAbsence || isReported)) continue;
+      if (span.isAbsence && span.fromRecordedMs < downUntilMs) continue;
       const spanFromMs = Math.max(restMs, span.fromRecordedMs);
       result.push({ fromMs: restMs, untilMs: spanFromMs, status });
       restMs = Math.min(untilMs, span.untilRecordedMs);
       result.push({ fromMs: spanFromMs, untilMs: restMs, status: 'unknown' });
     }
     result.push({ fromMs: restMs, untilMs, status: status === 'failed' ? 'down' : status });
+    if (status === 'down' || status === 'failed') downUntilMs = untilMs;
   }
   return joined(result);
 }

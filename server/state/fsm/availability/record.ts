@@ -197,8 +197,23 @@ export function recordNode(change: RecordChange, node: string, observedWallMs: n
     };
   });
   for (const part of former.values()) turn(part, healthOf(part), 'absent');
+  const counted = { state, changedRecordedMs: atRecordedMs, parts };
   if (parts.length === 0) countedNodes.delete(node);
-  else countedNodes.set(node, { state, changedRecordedMs: atRecordedMs, parts });
+  else countedNodes.set(node, known ? withLastAbsence(counted, known, [...former.values()]) : counted);
+}
+
+/** Keeps the last absence of a host while it runs. `gone` are the instances that `counted` no longer has. */
+function withLastAbsence(counted: CountedNode, before: CountedNode, gone: readonly Part[]): CountedNode {
+  const { lastAbsence } = before;
+  if (lastAbsence === undefined || counted.state !== 'alive') return counted;
+  if (before.state !== 'alive')
+    return {
+      ...counted,
+      lastAbsence: { ...lastAbsence, untilRecordedMs: counted.changedRecordedMs, removed: gone },
+    };
+  const ids = new Set(counted.parts.map(({ id }) => id));
+  const removed = lastAbsence.removed.filter(({ id }) => !ids.has(id));
+  return { ...counted, lastAbsence: { ...lastAbsence, removed } };
 }
 
 /** A cron job does not continue the history of a website that had its name, and likewise for all kinds. */
@@ -313,7 +328,26 @@ function afterReturn(change: RecordChange, node: string, known: CountedNode): Co
   });
   const wasLoggedLate =
     returned.Kind === 'node.recovered' && (isBehindLink(change, node) || wasOffUnseen(change, returned));
-  return { ...known, parts: wasLoggedLate ? withRealStart(change, returned, parts) : parts };
+  const corrected = { ...known, parts: wasLoggedLate ? withRealStart(change, returned, parts) : parts };
+  const lastAbsence = ruleOf(change.state, lastAbsenceOf)(change, returned);
+  return lastAbsence === undefined ? corrected : { ...corrected, lastAbsence };
+}
+
+/** Describes the absence that the event ends. Returns undefined if the agent has run all the time. */
+export function lastAbsenceOf(change: RecordChange, returned: HealthEvent): CountedNode['lastAbsence'] {
+  const { Absence, AbsentMs = 0 } = (returned.Evidence ?? {}) as AbsenceEvidence;
+  const exit = change.state.nodeExits.get(returned.Node);
+  const logged = exit?.current ?? exit?.past[0];
+  if (logged === undefined || Absence === 'unreachable') return undefined;
+  const { wallMs } = momentOf(change, returned);
+  const goneWallMs = Math.min(logged.goneWallMs, wallMs - AbsentMs);
+  const [fromRecordedMs, untilRecordedMs] = [recordedOf(change, goneWallMs), recordedOf(change, wallMs)];
+  return {
+    fromRecordedMs,
+    untilRecordedMs,
+    isRestart: isShortRestart(returned, wallMs - goneWallMs),
+    removed: [],
+  };
 }
 
 /**
@@ -354,12 +388,17 @@ function withRealStart(change: RecordChange, returned: HealthEvent, parts: Part[
       lastKnown.get(part.id) ?? 'failed',
     ] as const;
     const span = [goneRecordedMs, Number.POSITIVE_INFINITY] as const;
-    // Keep only real changes, because a record of the journal is never dated before the last change.
-    const changes = correctSpan(change, node, part, span, (before) => (before === wrong ? right : null))
-      .filter(([atMs], at, all) => atMs < (all[at + 1]?.[0] ?? Number.POSITIVE_INFINITY))
-      .filter(([, health], at, all) => health !== all[at - 1]?.[1]);
-    return { ...part, changes: changes.slice(-changesMax) };
+    const changes = correctSpan(change, node, part, span, (before) => (before === wrong ? right : null));
+    return { ...part, changes: realChanges(changes) };
   });
+}
+
+/** Keeps only the newest real changes, because a record of the journal is never dated before the last change. */
+export function realChanges(changes: Part['changes']): Part['changes'] {
+  return changes
+    .filter(([atMs], at, all) => atMs < (all[at + 1]?.[0] ?? Number.POSITIVE_INFINITY))
+    .filter(([, health], at, all) => health !== all[at - 1]?.[1])
+    .slice(-changesMax);
 }
 
 /**
@@ -455,7 +494,7 @@ export function timeOf({ state, wallMs }: RecordChange): RecordTime {
  * Converts a time on this leader's wall clock (Unix milliseconds) to the clock of the uptime history (see
  * `time.ts`). The result is never in the future, and never before this cluster began recording.
  */
-function recordedOf(change: RecordChange, atWallMs: number): number {
+export function recordedOf(change: RecordChange, atWallMs: number): number {
   const { nowRecordedMs, ownSinceRecordedMs } = timeOf(change);
   return Math.max(ownSinceRecordedMs, nowRecordedMs - Math.max(0, Math.round(change.wallMs - atWallMs)));
 }

@@ -39,6 +39,18 @@ export const countedNode = z
      */
     changedRecordedMs: z.int(),
     parts: z.array(part).readonly(),
+    /** The absence from which the host has last returned. See `late-results.ts`. */
+    lastAbsence: z
+      .object({
+        fromRecordedMs: z.int(),
+        untilRecordedMs: z.int(),
+        /** Whether only the agent was restarted, so that the time is unknown for a healthy instance. */
+        isRestart: z.boolean(),
+        /** The instances that went with a shutdown, and that the agent has not registered again. */
+        removed: z.array(part).readonly(),
+      })
+      .readonly()
+      .exactOptional(),
   })
   .readonly();
 export type CountedNode = z.infer<typeof countedNode>;

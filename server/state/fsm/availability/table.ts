@@ -8,8 +8,10 @@ import { subjectKind } from '../../../../proto/schema/rpc/availability.ts';
 import type { Change } from '../change.ts';
 import type { ClusterState } from '../cluster/table.ts';
 import { unchanged } from '../outcome.ts';
+import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable } from '../table.ts';
 import { forgetAbsence } from './absences.ts';
+import { recordLateResult, redateProblem } from './late-results.ts';
 import { loadedPast } from './past.ts';
 import { type RecordChange, recordChanges, recordLeaderless } from './record.ts';
 import { restoreAvailability } from './restore.ts';
@@ -17,7 +19,7 @@ import { countedNode, emptyAvailability, failingDependent, subjectKinds } from '
 import { recordTime } from './time.ts';
 import { statusNow, track } from './track.ts';
 
-type TableChange = Change<RecordChange['state'] & Pick<ClusterState, 'leaderless'>>;
+type TableChange = Change<RecordChange['state'] & ProblemsState & Pick<ClusterState, 'leaderless'>>;
 
 const unrecordedBody = z.object({ ageMs: count });
 
@@ -87,7 +89,9 @@ export const availabilityTable = defineTable({
       },
     },
   },
-  onEvent(change, { Kind }) {
+  onEvent(change, event) {
+    recordLateResult(change, event);
+    const { Kind } = event;
     const leaderless = Kind === 'leader.elected' ? change.state.leaderless.at(-1) : undefined;
     if (leaderless?.[1] !== change.wallMs) return false;
     recordLeaderless(change, leaderless[0]);
@@ -98,5 +102,6 @@ export const availabilityTable = defineTable({
   onCatalogChange(change, changes) {
     if (change.gap !== null && !change.gap.isLost) forgetAbsence(change);
     recordChanges(change, changes);
+    for (const name of changes.services) redateProblem(change, name);
   },
 });

@@ -197,11 +197,15 @@ function countToMove(recent: Counts[], { nowRecordedMs, gaps }: RecordTime): num
     // Choose where to cut between the rows that move to `past` and the rows that stay. The cut must not
     // divide a down period during an unrecorded span (a time without a leader). Both halves would then start
     // or end inside the span, which `withUnrecordedSpans` takes as proof that an agent saw the failure. The
-    // span would count as down time instead of unknown time.
+    // span would count as down time instead of unknown time. Nor must the cut divide an absence of the
+    // servers, in which the status after a recovery is known only because of the down time before it.
     const isSplit = (row: Counts, at: number) =>
-      statusOf(row) === 'down' &&
-      statusOf(recent[at - 1]!) === 'down' &&
-      gaps.some(({ fromRecordedMs, untilRecordedMs }) => fromRecordedMs < row[0] && row[0] < untilRecordedMs);
+      gaps.some(
+        ({ fromRecordedMs, untilRecordedMs, isAbsence }) =>
+          fromRecordedMs < row[0] &&
+          row[0] < untilRecordedMs &&
+          (isAbsence || (statusOf(row) === 'down' && statusOf(recent[at - 1]!) === 'down')),
+      );
     const count = recent.findLastIndex((row, at) => at > 0 && row[0] < oldRecordedMs && !isSplit(row, at));
     if (count > 0) return count;
   }

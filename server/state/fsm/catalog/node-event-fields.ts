@@ -1,6 +1,7 @@
 /** Makes the `Output` and the `Evidence` of the events in which a node fails or returns. */
 
 import { absenceEvidence, type HealthEvent } from '../../../../proto/schema/event.ts';
+import type { AbsenceEvidence } from '../../../../proto/schema/event-fields.ts';
 import { type FailureEvidence, failureEvidence, gossipEvidence } from '../../../../proto/schema/failure.ts';
 import { absenceSentence } from '../../../../proto/wording/absence-sentence.ts';
 import { failureSentence, noEvidence } from '../../../../proto/wording/failure-sentence.ts';
@@ -31,4 +32,9 @@ export function returnFields(
   // Most joins have no evidence, and a failed parse is slow.
   const Evidence = evidence === null ? null : (absenceEvidence.safeParse(evidence).data ?? null);
   return { Output: ruleOf(state, absenceSentence)(Evidence, { isEstimated }), Evidence };
+}
+
+/** What the leader adds to the evidence of a host that has rebooted some time after its agent was killed. */
+export function rebootEvidence(): AbsenceEvidence {
+  return { Rebooted: true };
 }

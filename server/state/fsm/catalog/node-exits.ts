@@ -7,9 +7,10 @@ import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
 import type { Change } from '../change.ts';
-import { estimate } from '../estimates.ts';
+import { estimate, reportedStart, reportedStartOf } from '../estimates.ts';
 import { moveTimes } from '../move-times.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
+import { momentOf } from '../problems/lifecycle.ts';
 import type { ProblemsState } from '../problems/state.ts';
 import { count, defineTable, eventEvidence, sortedEntries } from '../table.ts';
 import { failureFields } from './node-event-fields.ts';
@@ -18,6 +19,7 @@ const pastAbsence = z.object({
   goneWallMs: z.number(),
   returnedWallMs: z.number(),
   estimate: estimate.optional(),
+  reported: reportedStart.optional(),
 });
 
 const nodeExit = z.object({
@@ -89,20 +91,25 @@ export const nodeExitsTable = defineTable({
   commands: {
     'node.evidence': { schema: nodeEvidenceBody, apply: applyNodeEvidence },
   },
-  onEvent({ state, wallMs }: TableChange, { Kind, Node, Cause, ObservedAt }) {
-    const { nodeExits, absentNodes, catalog } = state;
+  onEvent(change: TableChange, event) {
+    const { Kind, Node, Cause, ObservedAt, Evidence } = event;
+    const { nodeExits, absentNodes, catalog } = change.state;
     // Delete the entry of a reaped node, unless the node is expected back. The entry is then needed to report
     // how long the node was gone when it returns.
     if (Kind === 'node.reaped') return !(Cause === 'reap' && absentNodes.has(Node)) && nodeExits.delete(Node);
     if (Kind === 'node.retired') return catalog.node(Node) === undefined && nodeExits.delete(Node);
     const exit = Kind === 'node.recovered' || Kind === 'node.joined' ? nodeExits.get(Node) : undefined;
     if (exit?.current == null) return false;
-    const returnedWallMs = Cause === 'late' ? Date.parse(ObservedAt) : wallMs;
+    const returnedWallMs = Cause === 'late' ? Date.parse(ObservedAt) : change.wallMs;
     const { goneWallMs, estimate } = exit.current;
-    const past = [{ goneWallMs, returnedWallMs, ...(estimate && { estimate }) }, ...exit.past].slice(
-      0,
-      pastMax,
-    );
+    const reported = reportedStartOf(exit.current, Evidence, momentOf(change, event).wallMs);
+    const ended = {
+      goneWallMs,
+      returnedWallMs,
+      ...(estimate && { estimate }),
+      ...(reported && { reported }),
+    };
+    const past = [ended, ...exit.past].slice(0, pastMax);
     nodeExits.set(Node, { ...exit, current: null, past });
     return true;
   },

@@ -9,6 +9,7 @@ import { isoTime } from '../../../../proto/time/iso-time.ts';
 import { deleteIn } from '../../catalog/by-node.ts';
 import { removedMax } from '../availability/state.ts';
 import type { Change } from '../change.ts';
+import { type EstimatesState, reportedStartOf } from '../estimates.ts';
 import { ruleOf } from '../former-rules.ts';
 import type { CommandError } from '../outcome.ts';
 import { reject } from '../outcome.ts';
@@ -209,12 +210,13 @@ function isLivingAgent(row: NodeRow): boolean {
 }
 
 function comeAlive(
-  change: Change<ProblemsState>,
+  change: Change<ProblemsState & Pick<EstimatesState, 'nodeExits'>>,
   before: NodeRow | undefined,
   row: NodeRow,
   { evidence = null, observedWallMs }: Return,
 ): NodeRow {
   change.catalog.putNode(row);
+  const reported = reportedStartOf(change.state.nodeExits?.get(row.name)?.current, evidence, change.wallMs);
   change.emit({
     Kind: before?.state === 'failed' ? 'node.recovered' : 'node.joined',
     Node: row.name,
@@ -222,7 +224,7 @@ function comeAlive(
     To: 'alive',
     Cause: 'join',
     ObservedAt: ruleOf(change.state, observedTime)(observedWallMs),
-    ...returnFields(change.state, evidence),
+    ...returnFields(change.state, evidence, reported?.isExact === false),
     Life: row.life,
   });
   updateSerfHealth(change, row.name, 'passing', aliveOutput, observedWallMs);

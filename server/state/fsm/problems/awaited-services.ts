@@ -80,15 +80,15 @@ function onExit(change: ProblemChange, event: HealthEvent): void {
 
 function onReturn(change: AwaitChange, { Node: node, Evidence }: HealthEvent): void {
   const { state } = change;
-  const { Absence } = (Evidence ?? {}) as AbsenceEvidence;
-  const hasBooted = Absence === 'host_rebooted' || Absence === 'host_crashed';
+  const { Absence, Rebooted = false } = (Evidence ?? {}) as AbsenceEvidence;
+  const hasBooted = Rebooted || Absence === 'host_rebooted' || Absence === 'host_crashed';
   const goneWallMs = state.nodeExits.get(node)?.past[0]?.goneWallMs ?? change.wallMs;
   // The shutdown has also removed the instances that nobody has deregistered.
   for (const { subject, minPassing } of (hasBooted && state.absentNodes.get(node)?.instances) || [])
     if (isGone(state, subject.serviceName))
       add(change, { node, subject, minPassing, goneWallMs, missingClusterMs: 0 });
   // If only the agent was away, the service was removed on purpose.
-  const hasRun = Absence === undefined ? change.wallMs - goneWallMs <= startPeriodDefaultMs : !hasBooted;
+  const hasRun = !hasBooted && (Absence !== undefined || change.wallMs - goneWallMs <= startPeriodDefaultMs);
   for (const [name, row] of state.awaitedServices) {
     if (row.node !== node || row.missingClusterMs === null) continue;
     if (hasRun && wentWith(row.goneWallMs, goneWallMs)) state.awaitedServices.delete(name);

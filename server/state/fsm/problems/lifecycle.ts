@@ -42,12 +42,12 @@ const reopenMs = 60_000;
  * instance by deregistering it and registering it again, and a crash loop should be one problem. Nomad waits
  * up to 19 s in between.
  */
-const deregisteredMs = 30_000;
+export const deregisteredMs = 30_000;
 /**
  * How long an ended problem is kept. In that time the leader can still send a notification about the problem,
  * and a restarted check can continue the problem.
  */
-const keepEndedMs = 10 * 60_000;
+export const keepEndedMs = 10 * 60_000;
 /**
  * Maximum number of ended problems that are kept after a newer problem has replaced them
  * (`ProblemsState.earlierProblems`). Beyond this number, the oldest of the hosts that have the most are

@@ -17,6 +17,7 @@ import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import { durationText } from '../../../../proto/time/duration.ts';
 import type { Change } from '../change.ts';
+import type { ReportedStart } from '../estimates.ts';
 import { ruleOf } from '../former-rules.ts';
 import { siteMaintenanceReason } from '../silences/maintenance.ts';
 import { resumeChecks } from './checks.ts';
@@ -111,12 +112,21 @@ export function goneSince({ nodeExits }: GoneNodes, node: string): number {
 }
 
 type Absence = { readonly goneWallMs: number };
+type PastAbsence = Absence & {
+  readonly returnedWallMs: number;
+  readonly reported?: ReportedStart | undefined;
+};
 
 /** The part of `NodeExitsState` that says since when each node is gone. */
 export interface GoneNodes {
   readonly nodeExits: ReadonlyMap<
     string,
-    { readonly current: Absence | null; readonly past: readonly Absence[] }
+    {
+      readonly offset: number;
+      readonly clusterMs: number;
+      readonly current: Absence | null;
+      readonly past: readonly PastAbsence[];
+    }
   >;
 }
 

@@ -12,6 +12,7 @@ import { type Health, healthOn, views } from '../../catalog/health.ts';
 import { ownFactsOf } from './host-facts.ts';
 import { momentOf } from './lifecycle.ts';
 import { isOftenOff } from './missing-instances.ts';
+import { recoveryBeforeExit } from './returned-hosts.ts';
 import { type Instances, neededOf } from './service-instances.ts';
 import type { ProblemChange } from './state.ts';
 
@@ -49,6 +50,16 @@ export function causeOf(
   const removedWallMs = change.state.awaitedServices.get(name)?.goneWallMs ?? 0;
   const wallMs = Math.max(earliestWallMs, removedWallMs, decidingWallMs(change, instances));
   return wallMs < beforeWallMs ? { wallMs, isLate: lateMs(events[0]!) > 0 } : undefined;
+}
+
+/** Returns the cause of a service that has too few instances as of this command, or enough again. */
+export function causeOfTurn(change: ProblemChange, name: string, instances: Instances): Cause | undefined {
+  // The registration of an instance on a host that has returned is not the cause if its result is older.
+  const problem = change.state.problems.get('')?.get(name);
+  const isEnd = problem?.ended === null && neededOf(instances) === 1;
+  const wallMs = isEnd ? recoveryBeforeExit(change, problem) : undefined;
+  if (wallMs !== undefined) return { wallMs, isLate: true };
+  return causeOf(change, name, change.wallMs, () => instances);
 }
 
 /** Whether the command reports that an instance of the service failed before `wallMs`. */

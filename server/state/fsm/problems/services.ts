@@ -18,7 +18,7 @@ import { end, type Moment, momentOf, pause, put } from './lifecycle.ts';
 import type { MissingInstance } from './missing-instances.ts';
 import { hasEnoughInstances, type Instances, instancesOf, neededOf, problemOf } from './service-instances.ts';
 import { failWithStartPeriod } from './service-start-period.ts';
-import { causeOf, reportsFailureBefore } from './service-times.ts';
+import { causeOf, causeOfTurn, reportsFailureBefore } from './service-times.ts';
 import { counted, isFailing, type ProblemChange, type ProblemRow } from './state.ts';
 import { serviceSubject } from './subject.ts';
 
@@ -82,7 +82,7 @@ export function updateService(change: ProblemChange, name: string): void {
   if (wasBad && isRepaired && waitForChecks(change, known, instances)) return;
   if (isRepaired) state.removedInstances.delete(name);
   const hasTurned = wasBad ? isRepaired : isBad;
-  const cause = hasTurned ? ruleOf(state, causeOf)(change, name, change.wallMs, () => instances) : undefined;
+  const cause = hasTurned ? ruleOf(state, causeOfTurn)(change, name, instances) : undefined;
   // A report that arrives late can contradict an earlier one, but the times of a problem never go back.
   const wallMs = cause && Math.min(change.wallMs, Math.max(cause.wallMs, known ? lastTurnWallMs(known) : 0));
   if (minimums.size > 0 && hasTurned) {

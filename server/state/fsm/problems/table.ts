@@ -23,6 +23,7 @@ import { onNodeEvent } from './nodes.ts';
 import { ProblemIndex } from './problem-index.ts';
 import { onInstanceRemoved } from './removed-instances.ts';
 import { restoreProblems } from './restore.ts';
+import { onHostReturned } from './returned-hosts.ts';
 import { retireService, updateService } from './services.ts';
 import {
   absentNode,
@@ -135,6 +136,8 @@ export const problemsTable = defineTable({
   onEvent(change, event) {
     const { Kind } = event;
     ruleOf(change.state, awaitServices)(change, event);
+    if (Kind === 'node.joined' || Kind === 'node.recovered')
+      ruleOf(change.state, onHostReturned)(change, event.Node);
     if (Kind === 'check.added' || Kind === 'check.changed') onCheckStatus(change, event);
     else if (Kind === 'check.removed' || Kind === 'service.deregistered') onChecksRemoved(change, event);
     else if (Kind.startsWith('node.')) onNodeEvent(change, event);

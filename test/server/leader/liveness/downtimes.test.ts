@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { Downtime } from '../../../../proto/schema/rpc/liveness.ts';
+import { commandLevels } from '../../../../proto/version.ts';
 import { noEvidence } from '../../../../proto/wording/failure-sentence.ts';
 import { absenceCommand, explainReturn } from '../../../../server/leader/liveness/downtimes.ts';
 import { checkOf, FsmHarness, put } from '../../fsm-harness.ts';
@@ -259,8 +260,56 @@ test.each([
   expect(explain([downtimeOf(30_000, 0, { hasBooted: true, uptimeMs })])).toEqual({
     Absence: reason,
     AbsentMs: 30_000,
+    ...(reason === undefined && { Rebooted: true }),
   });
 });
+
+function failWithClosedPort(fields: object = {}): void {
+  const evidence = { ...noEvidence, Reason: 'refused' };
+  harness.commit({ kind: 'node.failed', node: 'web', life: 1, evidence, ...fields });
+}
+
+test('until an upgrade is finalized, the evidence has no key that earlier servers would refuse', () => {
+  harness = new FsmHarness(commandLevels.previous);
+  harness.alive('web');
+  pass(hourMs);
+  failWithClosedPort();
+  pass(20_000);
+  expect(explain([downtimeOf(30_000, 0, { hasBooted: true, uptimeMs: hourMs })])).toEqual({
+    AbsentMs: 30_000,
+  });
+});
+
+test.each([
+  ['agent_killed', 23_000, 20_000],
+  ['agent_killed', 40_000, 40_000],
+  ['agent_restarted', 23_000, 23_000],
+] as const)('with a port that closed 20 s ago, %s %i ms ago counts as %i ms', (reason, agoMs, AbsentMs) => {
+  failWithClosedPort();
+  pass(20_000);
+  expect(explain([downtimeOf(agoMs, 0, { reason })])).toEqual({ Absence: reason, AbsentMs });
+});
+
+test.each([
+  [25_000, false, 5_000, { Absence: 'host_crashed' }],
+  [25_000, true, 30_000, { Absence: 'host_crashed' }],
+  [25_000, true, 5_000, { Rebooted: true }],
+  [25_000, true, hourMs, { Rebooted: true }],
+  [600_000, true, hourMs, { Rebooted: true }],
+])(
+  'an idle host went down with the servers, %i ms before their return (closed port: %s, uptime %i ms)',
+  (leaderlessMs, isRefused, uptimeMs, reason) => {
+    const lostWallMs = harness.wallMs - leaderlessMs;
+    electAfter(leaderlessMs);
+    pass(60_000);
+    const estimate = { earliestWallMs: lostWallMs - 30_000, latestWallMs: harness.wallMs };
+    failWithClosedPort({ estimate, ...(!isRefused && { evidence: null }) });
+    pass(15_000);
+    const AbsentMs = harness.wallMs - lostWallMs;
+    const idle = { isStartKnown: false, startWithinMs: 600_000, hasBooted: true, uptimeMs };
+    expect(explain([downtimeOf(AbsentMs + 200_000, 0, idle)])).toEqual({ ...reason, AbsentMs });
+  },
+);
 
 test.each([0, hourMs, -hourMs])(
   'a network cut counts from the last contact, with a step by %i ms',

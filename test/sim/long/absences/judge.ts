@@ -54,7 +54,8 @@ function judgeUptime(
     const lastsS = [down?.fromS, down?.toS].filter((endS) => endS !== undefined && !contains(absence, endS));
     // The leader learns only of the last change of a website, and of none that only the server checks.
     const endsNeeded = { service: 0, website: 1, 'website of the server': 2 }[subject.kind];
-    const isKnown = !contains(absence, atS) || (isDown && lastsS.length >= endsNeeded);
+    const hasRecovered = down !== undefined && contains(absence, down.toS) && down.toS < atS;
+    const isKnown = !contains(absence, atS) || ((isDown || hasRecovered) && lastsS.length >= endsNeeded);
     const isRight = (status === 'critical') === isDown && status !== '';
     if (!isRight && (isKnown || status !== ''))
       add(`${isDown ? 'is down' : 'works'} at ${atS} s, but counts as ${status || 'unknown'}`);

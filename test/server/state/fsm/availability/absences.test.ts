@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { nodeMaintenance } from '../../../../../proto/schema/constants.ts';
 import { commandLevels } from '../../../../../proto/version.ts';
-import { checkOf, identityOf } from '../../../fsm-harness.ts';
+import { estimateOf } from '../../../../../server/state/fsm/estimates.ts';
+import { checkOf, identityOf, serviceOf } from '../../../fsm-harness.ts';
 import { AvailabilityHarness } from './harness.ts';
 
 function stopServers(cluster: AvailabilityHarness, seconds: number): void {
@@ -96,7 +97,7 @@ test.each([
 );
 
 test.each([
-  [commandLevels.supported, 660, ['passing 20', 'critical 660', 'unknown 3000', 'passing 10']],
+  [commandLevels.supported, 660, ['passing 20', 'critical 660', 'passing 3010']],
   [commandLevels.previous, 3_660, ['passing 20', 'critical 3660', 'passing 10']],
 ])('at level %i, a host that returns before the servers was down for %i s', (level, downS, expected) => {
   const cluster = new AvailabilityHarness(level);
@@ -185,4 +186,154 @@ test.each<[string, (cluster: AvailabilityHarness) => void, agoS: number]>([
   expect(cluster.open('service').map(({ sinceWallMs }) => (cluster.wallMs - sinceWallMs) / 1_000)).toEqual([
     agoS,
   ]);
+});
+
+/** Returns the start and the end of each down time of `shop`, and of each of its problems, in seconds. */
+function timesOf(cluster: AvailabilityHarness, startWallMs: number) {
+  const secondsOf = (...timesWallMs: Array<number | null | undefined>) =>
+    timesWallMs
+      .map((wallMs) => wallMs && (wallMs - startWallMs) / 1_000)
+      .join(' ')
+      .trim();
+  const { incidents } = cluster.report({ names: ['shop'], withIncidents: true }).rows[0]!;
+  return {
+    report: incidents.map(({ fromWallMs, untilWallMs }) => secondsOf(fromWallMs, untilWallMs)),
+    problems: cluster
+      .list('service')
+      .map(({ sinceWallMs, ended }) => secondsOf(sinceWallMs, ended?.atWallMs)),
+  };
+}
+
+test('each down time within an absence ends with its recovery, also after the history was packed', () => {
+  const cluster = new AvailabilityHarness();
+  const { wallMs } = cluster;
+  cluster.register('web-1', 'a', 'passing');
+  cluster.pass(20);
+  stopServers(cluster, 600);
+  const agesS = Array.from({ length: 10 }, (_, at) => 590 - 50 * at);
+  cluster.send('web-1', ...agesS.flatMap((s) => [late('a', 'critical', s), late('a', 'passing', s - 10)]));
+  const expected = agesS.map((agoS) => `${620 - agoS} ${630 - agoS}`);
+  expect(timesOf(cluster, wallMs).report).toEqual(expected);
+  cluster.pass(3_600);
+  cluster.set('web-1', 'a', 'critical');
+  cluster.pass(1);
+  expect(timesOf(cluster, wallMs).report).toEqual([...expected, '4220']);
+  expect(cluster.spans().filter((span) => span.startsWith('unknown'))).toEqual(['unknown 10']);
+});
+
+// The servers are down from 100 s to 130 s. The check changes at 110 s, and the agent ends at 120 s.
+// It registers its instance a second after its return.
+test.each<[string, 'left' | 'failed', string, awayS: number, 'critical' | 'passing', string[], string[]]>([
+  ['a restart', 'left', 'agent_restarted', 30, 'passing', ['0 110'], ['0 110']],
+  ['a slow restart', 'left', 'agent_restarted', 55, 'passing', ['0 110'], ['0 110']],
+  ['a reboot', 'left', 'host_rebooted', 90, 'passing', ['0 110', '120 211'], ['0 110']],
+  ['a crash', 'failed', 'agent_killed', 30, 'passing', ['0 110'], ['0 150']],
+  ['a restart', 'left', 'agent_restarted', 30, 'critical', ['110'], ['110']],
+  ['a crash', 'failed', 'agent_killed', 30, 'critical', ['110'], ['120']],
+])('a result from before %s (%s, %s, %i s) counts from its time: %s', (...row) => {
+  const [, state, Absence, awayS, status, report, problems] = row;
+  const cluster = new AvailabilityHarness();
+  const { wallMs } = cluster;
+  cluster.register('web-1', 'a', status === 'passing' ? 'critical' : 'passing');
+  cluster.wait(100);
+  stopServers(cluster, 30);
+  const exit = { node: 'web-1', life: 1, observedWallMs: wallMs + 120_000 };
+  cluster.apply(
+    state === 'left'
+      ? { kind: 'node.left', ...exit, cause: 'leave' }
+      : { kind: 'node.failed', ...exit, evidence: null },
+  );
+  cluster.wait(awayS - 10);
+  const evidence = { Absence, AbsentMs: awayS * 1_000 };
+  cluster.apply({ kind: 'node.alive', identity: identityOf('web-1'), incarnation: 1, evidence });
+  cluster.loadOwnSnapshot();
+  cluster.send('web-1', { ...late('a', status, awayS + 10), service: { id: 'a', name: 'shop' } });
+  cluster.wait(1);
+  cluster.apply({
+    ...{ kind: 'sync', identity: identityOf('web-1'), journalId: 'j', revision: 3 },
+    services: [serviceOf('a', { name: 'shop' })],
+    checks: [checkOf('a', { name: 'http', serviceId: 'a', status })],
+  });
+  cluster.wait(10);
+  expect(timesOf(cluster, wallMs)).toEqual({ report, problems });
+});
+
+test.each<[string, (cluster: AvailabilityHarness) => void, Parameters<typeof late>, string[]]>([
+  [
+    'another check still fails',
+    (cluster) => {
+      cluster.set('web-1', 'a', 'critical');
+      cluster.addCheck('web-1', 'disk', { status: 'critical' });
+    },
+    ['a', 'passing', 40],
+    ['critical 150'],
+  ],
+  [
+    'the check only notifies',
+    (cluster) => cluster.addCheck('web-1', 'disk', { definition: { AffectsDiscovery: false } }),
+    ['disk', 'critical', 40],
+    ['passing 120', 'unknown 30', 'passing 0'],
+  ],
+])('a result from before a restart changes nothing if %s', (_, prepare, result, expected) => {
+  const cluster = new AvailabilityHarness();
+  cluster.register('web-1', 'a', 'passing');
+  prepare(cluster);
+  cluster.pass(120);
+  cluster.fail('web-1');
+  cluster.pass(30);
+  const evidence = { Absence: 'agent_killed', AbsentMs: 30_000 };
+  cluster.apply({ kind: 'node.alive', identity: identityOf('web-1'), incarnation: 1, evidence });
+  cluster.send('web-1', late(...result));
+  expect(cluster.spans()).toEqual(expected);
+});
+
+test('a service that went down unseen has a problem since the last of its hosts really went down', () => {
+  const cluster = new AvailabilityHarness();
+  const { wallMs } = cluster;
+  const hosts = ['web-1', 'web-2'];
+  for (const node of hosts) cluster.register(node, 'a', 'passing');
+  cluster.pass(100);
+  stopServers(cluster, 100);
+  cluster.pass(60);
+  const estimate = { earliestWallMs: wallMs + 70_000, latestWallMs: cluster.wallMs };
+  for (const node of hosts) cluster.apply({ kind: 'node.failed', node, life: 1, evidence: null, estimate });
+  cluster.pass(40);
+  const times = hosts.map((node, at) => {
+    const evidence = { Absence: 'host_crashed', AbsentMs: [150_000, 200_000][at]! };
+    cluster.apply({ kind: 'node.alive', identity: identityOf(node), incarnation: 1, evidence });
+    cluster.pass(at);
+    return timesOf(cluster, wallMs).problems;
+  });
+  expect(times).toEqual([['260 300'], ['150 300']]);
+  expect(timesOf(cluster, wallMs).report).toEqual(['150 300']);
+  const { state } = cluster.fsm;
+  expect(cluster.list().map((each) => estimateOf(state, each, each.sinceWallMs) !== undefined)).toEqual([
+    true,
+    true,
+    true,
+  ]);
+  expect(cluster.log.findLast(({ Kind }) => Kind === 'node.recovered')!.Output).toMatch(
+    /^Gone for about 3 min/,
+  );
+});
+
+test('a service that is repaired in maintenance recovers when that ends, also after a reboot', () => {
+  const cluster = new AvailabilityHarness();
+  const { wallMs } = cluster;
+  cluster.register('web-1', 'a', 'critical');
+  cluster.wait(100);
+  cluster.addCheck('web-1', nodeMaintenance, { status: 'critical' });
+  cluster.wait(10);
+  cluster.set('web-1', 'a', 'passing');
+  cluster.wait(10);
+  const absence = { kind: 'node.absence', node: 'web-1', nodeId: 'id-web-1', state: 'failed' } as const;
+  cluster.apply({
+    ...absence,
+    goneWallMs: wallMs + 112_000,
+    returnedWallMs: wallMs + 118_000,
+    evidence: null,
+  });
+  cluster.wait(10);
+  cluster.send('web-1', { kind: 'check.remove', check: nodeMaintenance });
+  expect(timesOf(cluster, wallMs).problems).toEqual(['0 130']);
 });

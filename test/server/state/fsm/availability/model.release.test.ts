@@ -122,8 +122,9 @@ function run(random: SeededRandom, days: number, rate: number) {
     slots.push(isExpectedBack && inMaintenance.length < expectedCount ? 'down' : statusOf(hosts));
     cluster.pass(slotMs / 1_000);
   }
+  // From a failure on, the reports of the agents say what has happened.
   for (const [from, until] of gaps)
-    for (let slot = from; slot < until; slot++)
+    for (let slot = from; slot < until && !['down', 'hosts down'].includes(slots[slot]!); slot++)
       if (['up', 'degraded'].includes(slots[slot]!)) slots[slot] = 'unknown';
   return { cluster, slots: slots.map((status) => (status === 'hosts down' ? 'down' : status)) };
 }
