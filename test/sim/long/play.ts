@@ -575,7 +575,7 @@ export class LongPlay {
       ...{ id: 'id-s1', datacenter: 'dc1', clock, onChange, retention: {}, storeBytesMax: 2 ** 30 },
       random: { unit: () => 0.5 },
       logger: { ...silent, error: (text: string) => this.violations.add('no errors', text) },
-      events: { logId: 'log-1', onAppend: onChange },
+      events: { logId: 'log-1', gaps: [], awaited: null, onAppend: onChange },
       notify: {
         config: () => this.#config,
         makeReceiver: async ({ name, url }: { name: string; url: string }) => ({
