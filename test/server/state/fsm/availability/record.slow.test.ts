@@ -151,7 +151,7 @@ test('an outage across the end of a period counts in both, and its recovery in t
   });
 });
 
-test('an absence that is logged late is down time, and the rest of the time without a leader is unknown', () => {
+test('an absence that is logged late is down time, and the time without a leader is unknown only before it', () => {
   const cluster = shop();
   const lostMs = cluster.wallMs;
   cluster.pass(300);
@@ -169,7 +169,7 @@ test('an absence that is logged late is down time, and the rest of the time with
     returnedWallMs: lostMs + 250_000,
   });
   for (const spans of [cluster.spans(), cluster.spans('web-1', 'node')])
-    expect(spans).toEqual(['passing 60', 'unknown 100', 'critical 150', 'unknown 50', 'passing 30']);
+    expect(spans).toEqual(['passing 60', 'unknown 100', 'critical 150', 'passing 80']);
 });
 
 test('an outage of 500 instances is found although their agents report it one after the other', () => {
