@@ -4,7 +4,14 @@ import { constants, createGunzip, gzipSync } from 'node:zlib';
 import { messageOf } from '../../../proto/errors.ts';
 import type { HealthEvent, StreamRecord } from '../../../proto/schema/event.ts';
 import type { EventCount } from '../../../server/state/fsm/core-state.ts';
-import { countEvents, type Gap, gapAt, withGap } from '../../../server/state/fsm/offset-gaps.ts';
+import {
+  countEvents,
+  type Gap,
+  gapAt,
+  lostGap,
+  withGap,
+  without,
+} from '../../../server/state/fsm/offset-gaps.ts';
 import { readLines } from '../../api/client/response-body.ts';
 import type { Api } from '../http-api.ts';
 
@@ -20,6 +27,8 @@ export interface SavedEvents {
   readonly count: number;
   /** Says which events a backup should have but this one lacks, and why. Empty if there are none. */
   readonly lacking: string;
+  /** The events that all servers have lost. They do not count as `lacking`. */
+  readonly lost: readonly Gap[];
   /** A line that says if the limit of a backup has left events out, or ''. */
   readonly note: string;
 }
@@ -52,8 +61,8 @@ export async function downloadEvents(
   const pages: Uint8Array[] = [];
   const causes: string[] = [];
   const total = countEvents(gaps, first, last);
-  let [count, size, lackingCount, note] = [0, 0, 0, ''];
-  let canPack = true;
+  let [count, size, note] = [0, 0, ''];
+  let [canPack, hasFailed] = [true, false];
   try {
     for (let end = last; end >= first;) {
       const gap = gapAt(gaps, end);
@@ -73,8 +82,8 @@ export async function downloadEvents(
         const missing = await missingRange(api, page.offset);
         if (missing !== undefined) {
           gaps = withGap(gaps, missing);
-          lackingCount = total - countEvents(gaps, first, last);
-          causes.push(`no running server has the events ${missing.from} to ${missing.to}`);
+          if (!missing.isLost)
+            causes.push(`no running server has the events ${missing.from} to ${missing.to}`);
           continue;
         }
         if (page.rest === undefined) throw new Error(`no running server has event ${page.offset}`);
@@ -92,17 +101,25 @@ export async function downloadEvents(
       end = after;
     }
   } catch (error) {
-    lackingCount = total - count;
+    hasFailed = true;
     causes.push(messageOf(error));
   }
+  const lost = gaps.filter(({ isLost }) => isLost);
+  const expected = countEvents([...log.gaps, ...without(lost, log.gaps)], first, last);
+  const lackingCount = expected - (hasFailed ? count : countEvents(gaps, first, last));
   const lacking = causes.length === 0 ? '' : `${lackingCount} of ${total} events: ${causes.join('; ')}`;
-  return { bytes: Buffer.concat(pages.reverse()), count, lacking, note };
+  return { bytes: Buffer.concat(pages.reverse()), count, lacking, lost, note };
 }
 
-/** Returns the range around this offset that the servers list as lost or missing. Retention is not listed. */
+/**
+ * Returns the range around this offset that the servers list as lost or missing. Retention is not listed. A range
+ * has a time only when the servers have found it to be lost, which the snapshot may not have yet.
+ */
 async function missingRange(api: Api, offset: number): Promise<Gap | undefined> {
   const { Gaps } = await api.json('/v1/events/search', { limit: '1' });
-  const gaps = Gaps.map(({ From, To, Reason }) => ({ from: From, to: To, reason: Reason }));
+  const gaps = Gaps.map(({ From: from, To: to, Reason: reason, Time }) =>
+    Time ? lostGap({ from, to }, Time) : { from, to, reason },
+  );
   return gapAt(gaps, offset);
 }
 

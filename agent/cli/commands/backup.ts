@@ -24,6 +24,7 @@ import {
   withAppliedFiles,
 } from '../backup/collect-files.ts';
 import { encryptionTo } from '../backup/encryption.ts';
+import { judgeLoss } from '../backup/lost-events.ts';
 import { cursorsText, cursorsWithoutSubscriber } from '../backup/remaining-steps.ts';
 import { downloadEvents } from '../backup/saved-events.ts';
 import { downloadSnapshot, factsOf, inArchive, summarize } from '../backup/saved-snapshot.ts';
@@ -116,8 +117,10 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
   // could not check that.
   await unpackBackup(archive);
   const leftOut = [...unread, ...(events.lacking === '' ? [] : [events.lacking])];
+  const loss = await judgeLoss(events.lost, file);
   // An error in the configuration can hide the files that it names.
   const lacks = [...configuration.errors, ...leftOut.map((text) => `left out ${text}`)];
+  if (loss.refusal !== '') lacks.push(`left out ${loss.leftOut}. ${loss.refusal}`);
   const written = lacks.length === 0 || file === '-' ? file : `${file}.incomplete`;
   await writeBackup(written, encrypt ? await encrypt(archive) : archive);
   const facts = factsOf(saved);
@@ -131,7 +134,7 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
       ...facts,
       Events: events.count,
       Files,
-      LeftOut: [...leftOut, ...beyondLimits],
+      LeftOut: [...leftOut, ...(loss.leftOut === '' ? [] : [loss.leftOut]), ...beyondLimits],
       CursorsWithoutSubscriber: cursors,
     });
   else {
@@ -140,7 +143,13 @@ async function run(file: string, options: Options, io: Io): Promise<void> {
     );
   }
   const limitNotes = beyondLimits.map((text) => `Warning: left out ${text}. Keep a copy of it yourself.\n`);
-  await io.printError([...limitNotes, events.note, encrypt ? encryptedNote : plainWarning].join(''));
+  const lossNote =
+    loss.leftOut !== '' && loss.refusal === ''
+      ? `The backup lacks ${loss.leftOut}. Only an older backup can have them.\n`
+      : '';
+  await io.printError(
+    [...limitNotes, lossNote, events.note, encrypt ? encryptedNote : plainWarning].join(''),
+  );
   if (lacks.length === 0) return;
   // Fail, so that a nightly job reports this now, and not the operator who needs the backup.
   const place = written === file ? '' : `, so it was written to ${written}, and not to ${file}`;

@@ -3,10 +3,12 @@ import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
 import { downloadEvents, eventsIn } from '../../../../agent/cli/backup/saved-events.ts';
 import type { Api } from '../../../../agent/cli/http-api.ts';
+import { type Gap, lostGap } from '../../../../server/state/fsm/offset-gaps.ts';
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, at) => from + at);
 const isIn = ([from, to]: readonly [number, number], offset: number) => from <= offset && offset <= to;
 const gaps = [{ from: 1_501, to: 9_000, reason: 'restored' }];
+const lostTime = '2026-01-10T00:00:00.000Z';
 const log = { logId: 'log', first: 1, last: 11_500, wallMs: 0, gaps, hours: [] };
 const all = [...range(1, 1_500), ...range(9_001, 11_500)];
 const Output = 'one\u2028line\n';
@@ -20,6 +22,8 @@ interface Server {
   readonly missing?: readonly [from: number, to: number];
   /** These events have become a gap since the snapshot. */
   readonly lost?: readonly [from: number, to: number];
+  /** The gaps of the snapshot. */
+  readonly recorded?: readonly Gap[];
   mayRead?(offset: number): boolean;
   /** The server stops during this request. */
   readonly stopsAt?: number;
@@ -32,6 +36,7 @@ async function saved({
   trimmedTo = 0,
   missing = [0, 0],
   lost = [0, 0],
+  recorded = gaps,
   mayRead = () => true,
   stopsAt = Infinity,
   bytesMax,
@@ -65,10 +70,15 @@ async function saved({
     ];
     return Readable.from(records.map((record) => Buffer.from(`${JSON.stringify(record)}\n`)));
   };
-  const json = async () => ({ Gaps: [missing, lost].map(([From, To]) => ({ From, To, Reason: '' })) });
+  const json = async () => ({
+    Gaps: [
+      { From: missing[0], To: missing[1], Reason: '' },
+      { From: lost[0], To: lost[1], Reason: '', Time: lostTime },
+    ],
+  });
   const { bytes, count, ...texts } = await downloadEvents(
     { download, json } as unknown as Api,
-    log,
+    { ...log, gaps: recorded },
     bytesMax,
   );
   const events = await Array.fromAsync(eventsIn(bytes));
@@ -90,7 +100,12 @@ test.each<[string, Server, number, string]>([
     '4000 of 4000 events: the token may not read all events',
   ],
 ])('the events in the backup of a server that %s', async (_, server, after, lacking) => {
-  expect(await saved(server)).toEqual({ offsets: all.filter((offset) => offset > after), lacking, note: '' });
+  expect(await saved(server)).toEqual({
+    offsets: all.filter((offset) => offset > after),
+    lacking,
+    lost: [],
+    note: '',
+  });
 });
 
 test.each(
@@ -100,11 +115,23 @@ test.each(
     [kind, 9_100, 11_000] as const,
     [kind, 11_490, 11_500] as const,
   ]),
-)('a backup has all events around the %s events %d to %d, and is incomplete', async (kind, from, to) => {
+)('a backup has all events around the %s events %d to %d, and names them', async (kind, from, to) => {
   expect(await saved({ [kind]: [from, to] })).toEqual({
     offsets: all.filter((offset) => !isIn([from, to], offset)),
-    lacking: `${to - from + 1} of 4000 events: no running server has the events ${from} to ${to}`,
+    lacking:
+      kind === 'lost'
+        ? ''
+        : `${to - from + 1} of 4000 events: no running server has the events ${from} to ${to}`,
+    lost: kind === 'lost' ? [lostGap({ from, to }, lostTime)] : [],
     note: '',
+  });
+});
+
+test('a loss that the snapshot has is reported as lost, apart from events that are only missing', async () => {
+  const gap = lostGap({ from: 23, to: 24 }, lostTime);
+  expect(await saved({ recorded: [gap, ...gaps], lost: [23, 24], missing: [50, 59] })).toMatchObject({
+    lacking: '10 of 3998 events: no running server has the events 50 to 59',
+    lost: [gap],
   });
 });
 
