@@ -251,3 +251,19 @@ test('readers pass lost events before an upgrade is finalized, and the gap is re
   await cluster.settle(3_000);
   expect(recorded(server)).toEqual([10, 11]);
 });
+
+test('a loss stays a gap while retention passes through it, also after a restart', async () => {
+  const { cluster, servers, restart } = await start(1);
+  const server = servers[0]!;
+  let lost: number[] = [];
+  await restart(servers, async () => {
+    lost = await remove(server, 0);
+  });
+  await until(cluster, server.consensus.raftNode.propose({ kind: 'events.trim', firstKept: 5 }));
+  await restart(servers);
+  const got = follow(server);
+  await cluster.settle(1_000);
+  expect(got).toEqual(['1-4', `5-${lost.at(-1)}`, ...allBut(server, lost).slice(1)]);
+  expect(recorded(server)).toEqual(lost.slice(4));
+  expect(warnings(server)).toEqual([expect.stringContaining('has lost events')]);
+});

@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { boundedComment, boundedName, shortenedText } from '../../../../proto/schema/bounded.ts';
 import type { Change } from '../change.ts';
-import { lostGap, nextOffsetAfterGap, withGap } from '../offset-gaps.ts';
+import { lostGap, nextOffsetAfterGap, withGap, without } from '../offset-gaps.ts';
 import { type ApplyResult, unchanged } from '../outcome.ts';
 import { count, defineTable } from '../table.ts';
 import { type SkippedIndexesState, skipLostHistory } from './skipped-indexes.ts';
@@ -38,14 +38,16 @@ function applyNote(change: Change, { text, node, service }: z.infer<typeof noteB
 
 /**
  * Removes the events before `firstKept`. The log's first offset never decreases, and never moves beyond the
- * end of the log.
+ * end of the log. Lost events count until retention would have removed them, because an older backup that has
+ * them is protected only that long.
  */
 function applyTrim(change: Change, body: z.infer<typeof trimBody>): ApplyResult {
   const { events } = change.state;
-  const first = nextOffsetAfterGap(events.gaps, Math.min(body.firstKept, events.last + 1));
+  const skipped = events.gaps.filter(({ isLost }) => !isLost);
+  const first = nextOffsetAfterGap(skipped, Math.min(body.firstKept, events.last + 1));
   if (first <= events.first) return unchanged;
   events.first = first;
-  events.gaps = events.gaps.filter(({ to }) => to >= first);
+  events.gaps = without(events.gaps, [{ from: 0, to: first - 1 }]);
   events.hours = events.hours.filter(({ offset }) => offset >= first);
   change.trimmedTo = first;
   return {};

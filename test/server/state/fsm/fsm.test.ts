@@ -87,6 +87,16 @@ test('a trim never moves back or beyond the last event', () => {
   expect(harness.fsm.state.events).toMatchObject({ first: 4, last: 3 });
 });
 
+test('a trim into lost events keeps the rest of their gap', () => {
+  const harness = new FsmHarness();
+  for (const node of ['a', 'b', 'c', 'd']) harness.alive(node);
+  harness.commit({ kind: 'events.lose', from: 1, to: 3 });
+  harness.commit({ kind: 'events.trim', firstKept: 2 });
+  expect(harness.fsm.state.events).toMatchObject({ first: 2, gaps: [{ from: 2, to: 3, isLost: true }] });
+  harness.commit({ kind: 'events.trim', firstKept: 4 });
+  expect(harness.fsm.state.events).toMatchObject({ first: 4, gaps: [] });
+});
+
 test('a cursor never moves back, nor beyond the last event', () => {
   const harness = new FsmHarness();
   harness.alive('web-1');
