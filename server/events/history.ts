@@ -209,15 +209,18 @@ export class History {
 
   /**
    * A snapshot restore can change a status without writing an event. If that has happened, returns a span
-   * with the current status that begins at the time of the restore. Otherwise returns null.
+   * with the current status that begins at the time of the restore. If the event was lost instead, the catalog
+   * still has the time of a check's change. Otherwise returns null.
    */
   #restored(timeline: Timeline | undefined, present: Present | null): Span | null {
     const status = present?.status ?? '';
     const lastOffset = timeline?.offsets.at(-1);
     if (lastOffset === undefined || timeline?.last === status || timeline?.removedWallMs !== null)
       return null;
-    const gap = this.#ports.state().events.gaps.findLast(({ from }) => from > lastOffset);
-    return gap?.time === undefined ? null : { status, fromWallMs: Date.parse(gap.time), offset: 0 };
+    const later = this.#ports.state().events.gaps.filter(({ from }) => from > lastOffset);
+    const gap = later.findLast(({ isLost }) => !isLost) ?? later.at(-1);
+    if (gap?.time === undefined) return null;
+    return { status, fromWallMs: (gap.isLost && present?.sinceWallMs) || Date.parse(gap.time), offset: 0 };
   }
 
   #present({ node, check }: HistoryQuery): Present | null {

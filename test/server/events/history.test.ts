@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { HistoryQuery } from '../../../proto/rpc/rpc.ts';
 import { History } from '../../../server/events/history.ts';
+import { lostGap } from '../../../server/state/fsm/offset-gaps.ts';
 import { VirtualClock } from '../../sim/machine/clock.ts';
 import { checkOf, FsmHarness, put, serviceOf, startMs, turned } from '../fsm-harness.ts';
 import { logOf } from '../history-log.ts';
@@ -181,6 +182,19 @@ test('a status from a restored snapshot begins at the restore', async () => {
   const later = await historyOf(harness)({ check: 'http', sinceWallMs });
   expect(later.spans).toMatchObject([{ status: 'warning', fromWallMs: sinceWallMs }]);
   expect((await historyOf(harness)({ check: 'disk' })).spans.at(-1)!.fromWallMs).toBeLessThan(restoredMs);
+});
+
+test('a status whose event was lost begins when the check changed, not when the loss was found', async () => {
+  const harness = flapping();
+  const { state } = harness.fsm;
+  const timeAt = (ms: number) => new Date(startMs + ms).toISOString();
+  const row = state.catalog.check('web-1', 'http')!;
+  state.catalog.putCheck({ ...row, status: 'warning', lastChange: timeAt(20_000) });
+  const lost = lostGap({ from: 16, to: 17 }, timeAt(900_000));
+  state.events.gaps = [lost];
+  expect((await historyOf(harness)({ check: 'http' })).statusSinceWallMs).toBe(startMs + 20_000);
+  state.events.gaps = [{ from: 14, to: 15, reason: 'a snapshot was restored', time: timeAt(600_000) }, lost];
+  expect((await historyOf(harness)({ check: 'http' })).statusSinceWallMs).toBe(startMs + 600_000);
 });
 
 test('the checks of a node that left are gone', async () => {
