@@ -207,9 +207,8 @@ export class Client {
     const { last, signal } = options;
     const position = new ReadPosition(options, this.#log);
     if (last === undefined) position.offset ??= 0;
-    const logEnd = new ReadPosition({}, '');
-    for (const record of await this.#page([['limit', '1']], logEnd, signal)) logEnd.advance(record);
-    let isOver = false;
+    let end = await this.#logEnd(signal);
+    let [isOver, hasStalled] = [false, false];
     while (!isOver && !signal?.aborted) {
       const from = position.offset;
       const isFirst = last !== undefined && from === undefined;
@@ -218,10 +217,13 @@ export class Client {
         for (const record of await this.#page(query, position, signal))
           if (position.advance(record) && !('Position' in record)) yield record;
         const at = position.offset ?? 0;
-        const isAtEnd = at >= (logEnd.offset ?? 0);
-        if (!isAtEnd && position.offset === from && position.log === logEnd.log && !signal?.aborted)
+        const isStalled = at < end && position.offset === from && !signal?.aborted;
+        // One empty page proves nothing: an agent may have stopped, or turned to a server whose log ends earlier.
+        if (isStalled) end = await this.#logEnd(signal);
+        isOver = at >= end;
+        if (isStalled && hasStalled && !isOver)
           throw new RequestError(503, `no running server has event ${at + 1}: see \`rollcall problems\``);
-        isOver = isAtEnd || position.offset === from;
+        hasStalled = isStalled;
       } catch (error) {
         if (!(error instanceof LogChangedError)) throw error;
         yield position.startNewLog();
@@ -299,6 +301,12 @@ export class Client {
   #noteLog(position: ReadPosition, headers: Headers): void {
     position.log = headers.get('x-rollcall-log') ?? position.log;
     this.#log = position.log;
+  }
+
+  async #logEnd(signal: AbortSignal | undefined): Promise<number> {
+    const end = new ReadPosition({}, '');
+    for (const record of await this.#page([['limit', '1']], end, signal)) end.advance(record);
+    return end.offset ?? 0;
   }
 
   /** Fetches one page of `/v1/events`. Its last record is a `Position` record with the offset to continue from. */

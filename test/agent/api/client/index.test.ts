@@ -194,6 +194,21 @@ test('`read` throws if the servers stop delivering before the end of the log', a
   await expect(take(client.read({ after: 0 }))).rejects.toThrow('no running server has event 23');
 });
 
+test.each([
+  ['turns to a server that lags', [202, 200, 200, 200]],
+  ['ends one page early', [202, 200, 200, 202, 202]],
+  ['has an empty log', [0, 0]],
+])('`read` does not throw if the agent %s', async (_, positions) => {
+  const client = connect('http://127.0.0.1:1', {
+    fetch: async () => {
+      const Position = positions.shift();
+      const headers = { 'X-Rollcall-Log': 'log-1', 'X-Rollcall-Offset': `${Position}` };
+      return new Response(`${JSON.stringify({ Position })}\n`, { headers });
+    },
+  });
+  expect([await take(client.read({ after: 0 })), positions]).toEqual([[], []]);
+});
+
 test('an invalid request throws and is not retried', async () => {
   const on = await startApi();
   const client = connect(on.url(''));
