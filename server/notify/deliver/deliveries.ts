@@ -194,7 +194,7 @@ export class Deliveries {
       const start = this.#failed.get(attempt.queued.receiver)!.missingStartOf(attempt.queued)?.result;
       if (start === undefined) return true;
       // A reminder has all that the rejected notification had, so it can take its place.
-      if (attempt.shown.kind === 'repeat') {
+      if (attempt.queued.kind === 'repeat') {
         attempt.shown = { ...attempt.shown, kind: 'firing' };
         return true;
       }

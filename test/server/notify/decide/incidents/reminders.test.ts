@@ -87,3 +87,18 @@ test('the first reminder of a failure that was rejected is sent as that failure'
     'ops: blog is still down: connection refused',
   ]);
 });
+
+test('a reminder that takes the place of a rejected failure is tried again like any other', () => {
+  const run = new Teams([target('blog')]);
+  run.traits = { isForPeople: false, waitingMax: Number.POSITIVE_INFINITY };
+  run.restart({ receivers: [{ ...webhook('ops'), repeat: '12h' }] });
+  const accept = run.answer;
+  run.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+  run.turn('blog', 'critical', 60);
+  run.answer = accept;
+  run.unreachable.add('ops');
+  run.hours(13);
+  run.unreachable.clear();
+  run.hours(1);
+  expect(run.firstLines()).toEqual(['ops: blog is down: connection refused']);
+});
