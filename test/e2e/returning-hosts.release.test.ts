@@ -91,7 +91,9 @@ test('a host of a lost cluster is told to enroll in the new one, and that advice
 
 async function copyOf(original: typeof s1) {
   const copy = await hosts.add('web-2');
-  cpSync(original.home, copy.home, { recursive: true, filter: (path) => !/\/\.(config|lock)/.test(path) });
+  // The original runs, and may rename a temporary file during the copy.
+  const filter = (path: string) => !/\/\.(config|lock)|\.tmp$/.test(path);
+  cpSync(original.home, copy.home, { recursive: true, filter });
   let config = original.read('etc/enrollment.yaml').replaceAll(original.home, copy.home);
   for (const [kind, port] of Object.entries(original.ports))
     config = config.replace(`: ${port}\n`, `: ${copy.ports[kind as 'http']}\n`);

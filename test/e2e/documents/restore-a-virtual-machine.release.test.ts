@@ -3,7 +3,7 @@
  * and run in order.
  */
 import { cpSync, rmSync } from 'node:fs';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFailed, test } from 'vitest';
 import { blocksOf, read, sectionOf } from '../../docs/documents.ts';
 import { EnrolledWalkthrough } from '../../docs/enrolled-walkthrough.ts';
 import { freePort } from '../../ports.ts';
@@ -42,6 +42,7 @@ async function guideOn(host: EnrolledHost, replacements = {}): Promise<EnrolledW
 }
 
 test('images are taken while a cluster grows from one server to three', async () => {
+  onTestFailed(() => console.log(s1.log()));
   [s1, s2, s3] = [await hosts.add('s1'), await hosts.add('s2'), await hosts.add('s3')];
   await s1.runInProcess('init', ...s1.flags);
   takeImage('before-start');
