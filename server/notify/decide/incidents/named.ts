@@ -7,9 +7,11 @@ import type { Incident, ToldAlert } from '../../../state/fsm/notify/incidents.ts
 
 export function namedIncident(logId: string, receiver: string, told: ToldAlert): Incident {
   const { key, alert, notifiedClusterMs } = told;
+  // A problem can return and be named again. With the same id, its second end would have the key of the first.
+  const outage = hash('sha256', `${key} ${alert.sinceWallMs}`).slice(0, 8);
   return {
     ...{ receiver, kind: 'single', lane: key, scope: '', hasEnded: false, number: 0, notifiedClusterMs },
-    id: `${logId.slice(0, 8)}-${alert.offset}-${hash('sha256', key).slice(0, 8)}`,
+    id: `${logId.slice(0, 8)}-${alert.offset}-${outage}`,
     alerts: [{ ...told, number: 0, notifiesEnd: true }],
   };
 }
