@@ -246,11 +246,14 @@ function resumeMaintenance(change: Change<ProblemsState>, node: string): void {
     const check = maintenanceOfAbsent(absent, id);
     const builtIn = check.serviceId === '' ? builtInChecks.nodeMaintenance : builtInChecks.serviceMaintenance;
     const kept = change.state.keptMaintenance.get(node)?.get(id);
+    // With other tags or labels, subscribers would get two more events for maintenance that has never ended.
+    const Labels = kept?.definition.Labels;
     const row = {
       ...builtInRow(builtIn, 'critical', ''),
       ...check,
       node,
       serviceTags: kept?.serviceTags ?? [],
+      ...(Labels && { definition: { Labels } }),
     };
     writeCheck(change, row);
     deleteIn(change.state.keptMaintenance, node, id);

@@ -142,8 +142,9 @@ test('a filter by status gets the end of that status, unless it asks for single 
 
 test('maintenance goes on during a reboot, and ends when the host is no longer expected back', () => {
   const harness = new FsmHarness();
+  const definition = { Labels: { source: 'command' } };
   harness.journal('web-1', [
-    put(1, checkOf('_node_maintenance', { type: 'maintenance', status: 'critical' })),
+    put(1, checkOf('_node_maintenance', { type: 'maintenance', status: 'critical', definition })),
   ]);
   shutDown(harness);
   expect(snapshotOf(harness.fsm, everyEvent).Checks).toMatchObject([{ RollcallStatus: 'maintenance' }]);
