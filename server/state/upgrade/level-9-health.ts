@@ -3,6 +3,7 @@ import { factsOfUnseenHost } from '../fsm/availability/health.ts';
 import { lastAbsenceOf, withAbsence } from '../fsm/availability/record.ts';
 import { withUnrecordedSpan } from '../fsm/availability/time.ts';
 import { changeTimeOf } from '../fsm/catalog/checks.ts';
+import { notifyOnlyChecksOf } from '../fsm/catalog/node-exits.ts';
 import { severityTimeOf } from '../fsm/notify/subscriber-updates.ts';
 import { hostFactsOf } from '../fsm/problems/host-facts.ts';
 import { onHostReturned } from '../fsm/problems/returned-hosts.ts';
@@ -22,6 +23,7 @@ export const health: StepPart = {
     // What an agent reported after its return had no effect on the time before.
     was(onHostReturned, () => {}),
     was(lastAbsenceOf, () => undefined),
+    was(notifyOnlyChecksOf, () => []),
     // A new severity had only the time of its event.
     was(severityTimeOf, () => ''),
     // An absence of the servers was unknown even for what stayed down. The earlier ones remain so.

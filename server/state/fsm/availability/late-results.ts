@@ -23,11 +23,15 @@ export function recordLateResult(change: RecordChange, event: HealthEvent): void
   if (known === undefined || absence === undefined) return;
   const observedRecordedMs = recordedOf(change, momentOf(change, event).wallMs);
   if (observedRecordedMs >= absence.fromRecordedMs || !counts(change, node, Check)) return;
+  const isFailure = To === 'critical' || To === 'stale';
+  if (isFailure ? isMarkedAsMaintenance(event) : isExitUndated(change, node)) return;
   const failing = failingIds(change, node);
   const correct = (part: Part): Part => {
     // A host is up whatever its checks say.
     if (part.id === '' || (Service !== '' && part.id !== Service)) return part;
     const isDown = failing.has('') || failing.has(part.id);
+    // A good result adds no down time, and changes nothing while another check fails.
+    if (isDown !== isFailure) return part;
     const replace = ({ changes }: Part, span: [number, number], wrong: Health[], right: Health): Part => ({
       ...part,
       changes: correctSpan(change, node, { ...part, changes }, span, (was) =>
@@ -54,6 +58,20 @@ export function recordLateResult(change: RecordChange, event: HealthEvent): void
   });
 }
 
+/** The history has no maintenance mode that the agent reports only now, but the event has its mark. */
+function isMarkedAsMaintenance({ Suppressed = '' }: HealthEvent): boolean {
+  return Suppressed.startsWith('maintenance:');
+}
+
+/**
+ * Whether the host has last gone down unseen, and could not say when. A recovery from before that would turn
+ * the time in which the host was off into up time.
+ */
+function isExitUndated({ state }: RecordChange, node: string): boolean {
+  const { estimate, reported } = state.nodeExits.get(node)?.past[0] ?? {};
+  return estimate !== undefined && reported === undefined;
+}
+
 /**
  * Lets the new problem of a service begin with its down time, if its only instance had failed before its host
  * was shut down. The problem itself is opened only when the agent registers the instance again. Call it after
@@ -72,9 +90,10 @@ export function redateProblem(change: RecordChange & Change<ProblemsState>, name
     if (cause === undefined || cause.severityOffset <= exitOffset) return [];
     return cause.reopenedWallMs ?? cause.criticalSinceWallMs ?? [];
   });
-  // Another instance may have kept the service up for longer, and have been deregistered since.
+  // Another instance may have kept the service up for longer, and have been deregistered since. A failure in
+  // maintenance counts only from the end of that.
   const { recent = [] } = state.tracks.service.present.get(name) ?? {};
-  const lastUp = recent.findLastIndex((each) => ['up', 'degraded'].includes(statusOf(each)));
+  const lastUp = recent.findLastIndex((each) => ['up', 'degraded', 'maintenance'].includes(statusOf(each)));
   const time = timeOf(change);
   const downWallMs = wallOf(time, recent[lastUp + 1]?.[0] ?? time.nowRecordedMs);
   const sinceWallMs = Math.max(Math.min(...failuresWallMs), downWallMs);
@@ -98,6 +117,9 @@ function failingIds(change: RecordChange, node: string): Set<string> {
   return new Set(rows.map(({ subject }) => subject.service));
 }
 
-function counts({ catalog }: RecordChange, node: string, id: string): boolean {
-  return affectsDiscovery(catalog.check(node, id) ?? { id });
+/** Whether a failure of the check is down time. A shutdown may have removed the check from the catalog. */
+function counts({ state, catalog }: RecordChange, node: string, id: string): boolean {
+  const row = catalog.check(node, id);
+  if (row === undefined && state.nodeExits.get(node)?.notifyOnlyChecks?.includes(id)) return false;
+  return affectsDiscovery(row ?? { id });
 }

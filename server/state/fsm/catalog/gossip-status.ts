@@ -17,7 +17,7 @@ import type { ProblemsState } from '../problems/state.ts';
 import { count, eventEvidence } from '../table.ts';
 import { cascadeOf, clearNode } from './listed-rows.ts';
 import { failureFields } from './node-event-fields.ts';
-import { type NodeExitsState, recordExit } from './node-exits.ts';
+import { type NodeExitsState, notifyOnlyChecksOf, recordExit } from './node-exits.ts';
 import type { RevokedNames } from './nodes.ts';
 import {
   deleteNode,
@@ -135,6 +135,7 @@ export function applyNodeLeft(
   const row = rowInLife(change, body);
   if (row === undefined || row.state === 'left') return unchanged;
   if (body.cause === 'leave') expectBack(change, row, body.isUnconfirmed);
+  const notifyOnlyChecks = ruleOf(change.state, notifyOnlyChecksOf)(change, row.name);
   change.catalog.putNode({ ...row, state: 'left', modifyIndex: change.index });
   const { observedWallMs } = body;
   const ObservedAt = observedWallMs === undefined ? '' : new Date(observedWallMs).toISOString();
@@ -158,6 +159,7 @@ export function applyNodeLeft(
     offset,
     { state: 'left', goneWallMs: observedWallMs ?? change.wallMs },
     services,
+    notifyOnlyChecks,
   );
   return {};
 }

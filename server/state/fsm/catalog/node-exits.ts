@@ -6,6 +6,7 @@
 import * as z from 'zod';
 import { boundedName } from '../../../../proto/schema/bounded.ts';
 import type { NodeRow } from '../../../../proto/schema/catalog.ts';
+import { affectsDiscovery } from '../../../../proto/schema/check-labels.ts';
 import type { Change } from '../change.ts';
 import { estimate, reportedStart, reportedStartOf } from '../estimates.ts';
 import { moveTimes } from '../move-times.ts';
@@ -46,6 +47,8 @@ const nodeExit = z.object({
   past: z.array(pastAbsence).readonly(),
   /** The names of the services that the node has lost with its shutdown. */
   services: z.array(z.string()).readonly().optional(),
+  /** The ids of the checks that were not passing at the shutdown, but do not affect service discovery. */
+  notifyOnlyChecks: z.array(z.string()).readonly().optional(),
 });
 export type NodeExit = Readonly<z.infer<typeof nodeExit>>;
 
@@ -156,13 +159,23 @@ export function recordExit(
   offset: number,
   absence: NonNullable<NodeExit['current']>,
   services: readonly string[] = [],
+  notifyOnlyChecks: readonly string[] = [],
 ): void {
   const { nodeExits, clusterMs } = change.state;
   const earlier = nodeExits.get(name);
   const current = (stateBefore === 'failed' && earlier?.current) || absence;
-  const lost = services.length > 0 && { services };
+  const lost = {
+    ...(services.length > 0 && { services }),
+    ...(notifyOnlyChecks.length > 0 && { notifyOnlyChecks }),
+  };
   nodeExits.set(name, { life, offset, clusterMs, current, past: earlier?.past ?? [], ...lost });
   change.markChanged(nodeExitsTable.name);
+}
+
+/** Returns `notifyOnlyChecks` for a node that leaves. Call it before the catalog removes the checks. */
+export function notifyOnlyChecksOf({ catalog }: Change, node: string): string[] {
+  const checks = catalog.checksOf(node).filter((row) => row.status !== 'passing' && !affectsDiscovery(row));
+  return checks.map(({ id }) => id);
 }
 
 /** Logs evidence that reached the leader after the leader had written `node.failed`. */

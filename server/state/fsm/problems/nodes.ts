@@ -17,7 +17,7 @@ import type { FailureEvidence } from '../../../../proto/schema/failure.ts';
 import { isCordoned } from '../../../../proto/schema/kubernetes-nodes.ts';
 import { durationText } from '../../../../proto/time/duration.ts';
 import type { Change } from '../change.ts';
-import type { ReportedStart } from '../estimates.ts';
+import type { Estimate, ReportedStart } from '../estimates.ts';
 import { ruleOf } from '../former-rules.ts';
 import { siteMaintenanceReason } from '../silences/maintenance.ts';
 import { resumeChecks } from './checks.ts';
@@ -114,6 +114,7 @@ export function goneSince({ nodeExits }: GoneNodes, node: string): number {
 type Absence = { readonly goneWallMs: number };
 type PastAbsence = Absence & {
   readonly returnedWallMs: number;
+  readonly estimate?: Estimate | undefined;
   readonly reported?: ReportedStart | undefined;
 };
 
@@ -126,6 +127,7 @@ export interface GoneNodes {
       readonly clusterMs: number;
       readonly current: Absence | null;
       readonly past: readonly PastAbsence[];
+      readonly notifyOnlyChecks?: readonly string[] | undefined;
     }
   >;
 }

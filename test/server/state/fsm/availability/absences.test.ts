@@ -337,3 +337,79 @@ test('a service that is repaired in maintenance recovers when that ends, also af
   cluster.send('web-1', { kind: 'check.remove', check: nodeMaintenance });
   expect(timesOf(cluster, wallMs).problems).toEqual(['0 130']);
 });
+
+/** Shuts `web-1` down at 120 s, and lets it return 30 s later. */
+function restartAgent(cluster: AvailabilityHarness): void {
+  cluster.wait(120);
+  cluster.shutDown('web-1');
+  cluster.wait(30);
+  const evidence = { Absence: 'agent_restarted', AbsentMs: 30_000 };
+  cluster.apply({ kind: 'node.alive', identity: identityOf('web-1'), incarnation: 1, evidence });
+}
+
+const lateOfShop = (...result: Parameters<typeof late>) => ({
+  ...late(...result),
+  service: { id: 'a', name: 'shop' },
+});
+
+test.each([
+  ['passing', 'warning', false, ['passing 120', 'unknown 30']],
+  ['critical', 'passing', false, ['critical 110', 'passing 10', 'unknown 30']],
+  ['critical', 'passing', true, ['critical 150']],
+] as const)(
+  'a late change from %s to %s beside a failing check that the shutdown has removed (affects discovery: %s)',
+  (before, after, AffectsDiscovery, expected) => {
+    const cluster = new AvailabilityHarness();
+    cluster.register('web-1', 'a', before);
+    cluster.addCheck('web-1', 'disk', { status: 'critical', definition: { AffectsDiscovery } });
+    restartAgent(cluster);
+    cluster.loadOwnSnapshot();
+    cluster.send('web-1', lateOfShop('a', after, 40));
+    expect(cluster.spans().filter((span) => !span.endsWith(' 0'))).toEqual(expected);
+  },
+);
+
+test('a failure is no down time if it follows a maintenance mode that is reported late too', () => {
+  const cluster = new AvailabilityHarness();
+  cluster.register('web-1', 'a', 'passing');
+  restartAgent(cluster);
+  const check = checkOf(nodeMaintenance, { status: 'critical' });
+  cluster.send('web-1', { kind: 'check.put', check, ageMs: 90_000 }, lateOfShop('a', 'critical', 80));
+  expect(cluster.spans().filter((span) => span.startsWith('critical'))).toEqual([]);
+});
+
+test('a service whose late failure was in maintenance has a problem only since the end of that', () => {
+  const cluster = new AvailabilityHarness();
+  const { wallMs } = cluster;
+  cluster.register('web-1', 'a', 'passing');
+  cluster.wait(10);
+  cluster.addCheck('web-1', nodeMaintenance, { status: 'critical' });
+  restartAgent(cluster);
+  cluster.send('web-1', lateOfShop('a', 'critical', 40));
+  cluster.addCheck('web-1', nodeMaintenance, { status: 'critical' });
+  cluster.register('web-1', 'a', 'critical');
+  cluster.wait(40);
+  cluster.send('web-1', { kind: 'check.remove', check: nodeMaintenance });
+  cluster.wait(10);
+  expect(timesOf(cluster, wallMs)).toEqual({ report: ['200'], problems: ['200'] });
+});
+
+// The servers are down from 100 s to 700 s. The check recovers at 110 s, and the host loses power at 120 s.
+test.each([
+  [{ AbsentMs: 680_000 }, ['critical 110', 'passing 10', 'critical 680']],
+  [{}, ['critical 800']],
+])('a recovery does not hide the power cut after it, if the host reports %j', (length, expected) => {
+  const cluster = new AvailabilityHarness();
+  const { wallMs } = cluster;
+  cluster.register('web-1', 'a', 'critical');
+  cluster.pass(100);
+  stopServers(cluster, 600);
+  cluster.pass(60);
+  const estimate = { earliestWallMs: wallMs + 70_000, latestWallMs: cluster.wallMs };
+  cluster.apply({ kind: 'node.failed', node: 'web-1', life: 1, evidence: null, estimate });
+  cluster.pass(40);
+  const evidence = { Absence: 'host_crashed', ...length };
+  cluster.apply({ kind: 'node.alive', identity: identityOf('web-1'), incarnation: 1, evidence });
+  cluster.send('web-1', late('a', 'passing', 690));
+  expect(cluster.spans().filter((span) => !span.endsWith(' 0'))).toEqual(expected);
+});
