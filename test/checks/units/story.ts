@@ -35,7 +35,7 @@ export const unitFiles: Readonly<Record<string, string>> = {
   'report.service': `[Service]\nExecStart=${work}`,
   'report.timer': timer('OnCalendar=yearly'),
   'hangs.service': `[Service]\nExecStart=sh -c 'until [ -e /repaired ]; do sleep 1; done'`,
-  'hangs.timer': timer('OnActiveSec=1ms\nOnUnitActiveSec=20s'),
+  'hangs.timer': timer('OnActiveSec=1ms\nOnUnitActiveSec=30s'),
   'dump.service': `${needsDatabase}${oneshot}true`,
   'dump.timer': timer('OnActiveSec=1ms\nOnCalendar=yearly'),
   'retries.service': `${oneshot}sh -c 'mkdir /attempted && exit 1; sleep infinity'\nRestart=on-failure\nRestartSec=3`,
