@@ -63,6 +63,27 @@ async function start(
   return subscriber;
 }
 
+/**
+ * Counts how often the timers of the client and of its agent fire. `vi.getTimerCount` would also count those of
+ * connections that earlier files of this worker have left open. `vi.useRealTimers` ends the counting.
+ */
+function watchOwnTimers() {
+  const timers = { fired: 0 };
+  for (const name of ['setTimeout', 'setInterval'] as const) {
+    const start = globalThis[name];
+    const counting = (callback: (...args: unknown[]) => void, delayMs: number, ...args: unknown[]) => {
+      const callers = new Error().stack!.split('\n').slice(2);
+      const isOwn = callers.some((line) => line.includes('/agent/api/client/'));
+      return start(() => {
+        timers.fired += Number(isOwn);
+        callback(...args);
+      }, delayMs);
+    };
+    Object.assign(globalThis, { [name]: Object.assign(counting, start) });
+  }
+  return timers;
+}
+
 const handled = (name: string, ...ids: string[]) =>
   ids.flatMap((id) => [`${name} begins ${id}`, `${name} ends ${id}`]);
 
@@ -106,12 +127,16 @@ describe.each(['alerts', 'events', 'records', 'handleAlerts'] as const)('a stop 
   });
 
   test('leaves no timer that would keep the process running', async () => {
+    const timers = watchOwnTimers();
     const both = [await start('a', method), await start('b', method)];
     agent.open('x');
     await pass(second);
     for (const each of both) each.stop();
     await pass(2 * second);
-    expect([both.map(({ end }) => end), vi.getTimerCount()]).toEqual([['resolved', 'resolved'], 0]);
+    const firedBefore = timers.fired;
+    await pass(10 * minute);
+    expect(firedBefore).toBeGreaterThan(0);
+    expect([both.map(({ end }) => end), timers.fired]).toEqual([['resolved', 'resolved'], firedBefore]);
   });
 });
 

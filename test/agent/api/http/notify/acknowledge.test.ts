@@ -38,7 +38,8 @@ test('a failing check can be acknowledged, by link only with a valid signature',
 
 test('the link names its problem, and shows whether it is acknowledged, released or over', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'rollcall-ack-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  // A program that the agent has started for a last notification may still write its file.
+  onTestFinished(() => rm(folder, { recursive: true, maxRetries: 10 }));
   const file = join(folder, 'message.json');
   const harness = new AgentHarness();
   harness.write(`check: {id: disk, name: <i>Disk, ttl: 1h, status: critical, start_period: 0s, affects_discovery: false}
@@ -90,7 +91,8 @@ Ended the acknowledgement of web-1/disk by bob: <b>Disk 3
 
 test("a customer's link says that it stops only its own routes, and cannot be turned into another", async () => {
   const folder = await mkdtemp(join(tmpdir(), 'rollcall-ack-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  // A program that the agent has started for a last notification may still write its file.
+  onTestFinished(() => rm(folder, { recursive: true, maxRetries: 10 }));
   const receiver = (name: string) =>
     `{name: ${name}, type: exec, args: [tee, "${join(folder, name)}"], default: ${name === 'ops'}}`;
   const harness = new AgentHarness();
