@@ -29,11 +29,13 @@ export function addProblemUpdates(
   const { id, severity, ended, serviceName } = problem;
   const { announced } = record;
   const isOutdated = announced !== null && isBeforeLoss(pass.input.state, announced.offset);
-  const isUnconfirmed = record.suppressedBy === 'unconfirmed' || (isOutdated && problem.paused !== '');
-  if (ended === null && isUnconfirmed) return record;
+  if (ended === null && record.suppressedBy === 'unconfirmed') return record;
   const open = announced?.status === 'passing' ? null : announced;
   const suppressed = currentSuppressedText(pass, problem, record) ?? open?.suppressed;
   if (suppressed === undefined) return record;
+  // No result confirms a paused problem after a loss of events, so only another suppression opens it again.
+  const isUnconfirmed = isOutdated && ended === null && problem.paused !== '';
+  if (isUnconfirmed && (open === null || open.suppressed === suppressed)) return record;
   if (open === null) {
     const isAnnouncedEnd = ended !== null && announced !== null && problem.severityOffset <= announced.offset;
     if (isAnnouncedEnd || !counts(pass, problem)) return record;

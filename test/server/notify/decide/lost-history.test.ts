@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { HealthEvent } from '../../../../agent/api/client/event-types.ts';
 import { withMissedEvents } from '../../../../agent/api/client/follow-open.ts';
 import { ReceivedProblems } from '../../../../agent/api/client/received-problems.ts';
-import { acknowledge } from '../commands.ts';
+import { acknowledge, silence } from '../commands.ts';
 import { webhook } from '../receivers.ts';
 import { Scenario } from '../scenario.ts';
 import { CoreHarness } from './decider-harness.ts';
@@ -123,6 +123,18 @@ test('neither an acknowledgement nor a check without a result opens a problem fr
   scenario.hasComparedAll = true;
   scenario.seconds(20);
   expect(scenario.fsm.log.filter(({ Kind }) => Kind.endsWith('.opened'))).toEqual([]);
+});
+
+test('subscribers learn of a silence for a problem from the backup, although its host is shut down', () => {
+  const { scenario } = restoredCluster();
+  scenario.shutDown();
+  scenario.seconds(120);
+  const ofStill = () =>
+    scenario.fsm.log.filter(({ Kind, Check }) => Kind === 'problem.opened' && Check === 'still');
+  expect(ofStill()).toHaveLength(1);
+  scenario.write(silence('work', { check: 'still' }));
+  scenario.seconds(5);
+  expect(ofStill().map(({ Suppressed }) => Suppressed)).toEqual(['', 'silence: upgrade (ann)']);
 });
 
 test('a message about a group does not list a member that may have recovered in the lost time', () => {
