@@ -2,6 +2,7 @@
  * Computes and describes how long a certificate is still valid, for the `tls` and `http` checks.
  */
 import type { CertificateFacts } from '../../proto/runtime/check-host.ts';
+import type { HttpAssertion } from '../../proto/schema/definitions.ts';
 
 export const dayMs = 86_400_000;
 
@@ -11,6 +12,10 @@ export const dayMs = 86_400_000;
  */
 export function daysLeft({ validToWallMs }: CertificateFacts, wallMs: number): number {
   return (validToWallMs - wallMs) / dayMs;
+}
+
+export function needsCertificate(assertion: HttpAssertion | null): boolean {
+  return (assertion?.certificateWarningDays ?? assertion?.certificateCriticalDays ?? null) !== null;
 }
 
 export function lifetimeDays({ validFromWallMs, validToWallMs }: CertificateFacts): number {

@@ -9,7 +9,7 @@ import type { CheckCause } from '../../proto/schema/check-cause.ts';
 import type { HttpAssertion, JsonExpectation } from '../../proto/schema/definitions.ts';
 import { causeWith, findingAbout } from '../findings.ts';
 import type { Metric } from '../perfdata.ts';
-import { daysLeft, defaultWarningDays, validityText } from './certificate-expiry.ts';
+import { daysLeft, defaultWarningDays, needsCertificate, validityText } from './certificate-expiry.ts';
 import { bodyText, headerText } from './http-text.ts';
 
 /** Maximum number of characters of a header, body or JSON value that are quoted in the check's output. */
@@ -95,10 +95,6 @@ export function needsBody(assertion: HttpAssertion | null): boolean {
   return [json, bodyContains, bodyLacks, bodyIsOneOf, bodyIsNoneOf, bodyPatterns].some(
     ({ length }) => length > 0,
   );
-}
-
-export function needsCertificate(assertion: HttpAssertion | null): boolean {
-  return (assertion?.certificateWarningDays ?? assertion?.certificateCriticalDays ?? null) !== null;
 }
 
 function failure(text: string): Failure {

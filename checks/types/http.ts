@@ -20,6 +20,7 @@ import { hasSecret, hideInCheck, hideInUrl } from '../../proto/secrets/shown.ts'
 import { firstBytes } from '../output-buffer.ts';
 import type { Metric } from '../perfdata.ts';
 import type { ResultStatus } from '../status-machine.ts';
+import { needsCertificate } from './certificate-expiry.ts';
 import type { CheckResult, CheckType, RunContext } from './check-type.ts';
 import {
   answerFailures,
@@ -30,7 +31,6 @@ import {
   type Failure,
   incompleteBody,
   needsBody,
-  needsCertificate,
   type TimedResponse,
 } from './http-assertion.ts';
 import { bodyText } from './http-text.ts';

@@ -4,8 +4,8 @@
  * check. The servers can only restrict a check further.
  */
 
+import { needsCertificate } from '../../../checks/types/certificate-expiry.ts';
 import type { HttpSpec } from '../../../checks/types/http.ts';
-import { needsCertificate } from '../../../checks/types/http-assertion.ts';
 import { isKnownType } from '../../../checks/types/index.ts';
 import { formatAddress } from '../../../proto/parse/address.ts';
 import { loadSafely } from '../../../proto/runtime/open-files.ts';
