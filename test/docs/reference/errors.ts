@@ -7,7 +7,8 @@ const advice: Readonly<Record<ErrorCode, string>> = {
     'Retry, because an election takes only seconds. If the error persists, see [lost quorum](../how-to/repair-the-servers.md#recover-from-a-lost-quorum). Reads with `?stale` still work.',
   NO_SERVERS: 'Look for servers in `rollcall members`. Check `retry_join`, `datacenter` and port 8300.',
   NOT_LEADER: 'Retry. Servers normally forward the request to the leader.',
-  OUTCOME_UNKNOWN: 'The write may have been applied. Read the value to find out, or repeat the write.',
+  OUTCOME_UNKNOWN:
+    'The write may have been applied. Read the value to find out, or repeat the write with a new `Idempotency-Key`.',
   TIMEOUT:
     'Retry. If the request was a write, it may have been applied. If the error persists, check the load and the disks of the servers.',
   CONNECTION_LOST:
@@ -36,7 +37,7 @@ const advice: Readonly<Record<ErrorCode, string>> = {
     'Install the version that the other servers run, and start the agent again. No data is lost. If the message says that the data is too old, follow its advice.',
   PROTOCOL: 'Check that the address is the RPC port of a rollcall server.',
   OFFSET_TRIMMED:
-    'The requested events were deleted because of the retention limits in `event_log`. Read the current state from `/v1/events/snapshot`, and continue after the `Offset` in that response.',
+    'The servers have deleted the requested events because of the retention limits in `event_log`, or have lost them, as in a restore. Read the current state from `/v1/events/snapshot`, and continue after the `Offset` in that response.',
   AGENT_ERROR:
     'The text after "the agent of NODE answered:" comes from that host, not from the servers. Check the request, and the log of that agent.',
   OFFSET_FUTURE:

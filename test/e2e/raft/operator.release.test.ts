@@ -223,7 +223,7 @@ test('after a recovery with an older log, lost events are a gap and their offset
     const answer = await survivor.fetch('GET', `/v1/events?after=${lost}&wait=0s`);
     return answer.status === 410 ? answer : undefined;
   });
-  expect(trimmed.body).toMatch(/the oldest available event is \d{13}/);
+  expect(trimmed.body).toMatch(/the next available event is \d{13}/);
   const kept = (await events(survivor))!.map(({ Offset }) => Offset);
   expect(kept).toEqual(Array.from({ length: kept.length }, (_, i) => i + 1));
   expect(kept.length).toBeLessThan(lost);

@@ -87,7 +87,7 @@ test('servers that stop at the record of an agent send an alarm, and run again a
 /** All events of a server that responds, including those after gaps. */
 async function events(server: TestAgent, after = 0): Promise<HealthEvent[]> {
   const answer = await server.fetch('GET', `/v1/events?after=${after}&wait=0s`).catch(() => null);
-  const next = /the oldest available event is (\d+)/.exec(answer?.body ?? '')?.[1];
+  const next = /the next available event is (\d+)/.exec(answer?.body ?? '')?.[1];
   if (next !== undefined) return events(server, Number(next) - 1);
   const page = answer?.status === 200 ? (JSON.parse(answer.body) as HealthEvent[]) : [];
   return page.length === 0 ? [] : [...page, ...(await events(server, page.at(-1)!.Offset))];

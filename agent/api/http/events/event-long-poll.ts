@@ -163,6 +163,6 @@ function trimmed(gap: GapNotice): ExpectedError {
   const first = To + 1;
   const message = isRewind(gap)
     ? Reason
-    : `event ${From} is no longer stored; the oldest available event is ${first}`;
+    : `event ${From} is no longer stored; the next available event is ${first}`;
   return new ExpectedError('OFFSET_TRIMMED', message, { data: { first } });
 }

@@ -255,14 +255,14 @@ test('the offset advances although no event matches', async () => {
   expect([response.text, response.header('x-rollcall-offset')]).toEqual(['[]', '21']);
 });
 
-test('a long poll for trimmed events gets status 410 and the oldest available offset', async () => {
+test('a long poll for trimmed events gets status 410 and the next available offset', async () => {
   const api = await startApi();
   api.server.flap('ext', 'critical', 9);
   api.server.firstKept = 6;
   const response = await api.request('/v1/events?after=2');
   expect([response.status, response.text]).toEqual([
     410,
-    'event 3 is no longer stored; the oldest available event is 6',
+    'event 3 is no longer stored; the next available event is 6',
   ]);
   expect([response.header('x-rollcall-offset'), response.header('x-rollcall-log')]).toEqual(['5', 'log-1']);
   expect(offsets((await api.request('/v1/events?after=0')).json() as StreamRecord[])[0]).toBe(6);
