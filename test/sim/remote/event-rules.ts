@@ -6,7 +6,7 @@
 import type { HealthEvent } from '../../../proto/schema/event.ts';
 import type { AbsenceEvidence } from '../../../proto/schema/event-fields.ts';
 import { trueReason } from '../checkers/absence-reasons.ts';
-import { explains, isNodeState, timeOf, timesOf } from '../checkers/node-history.ts';
+import { type Absence, earlyMsOf, explains, isNodeState, timeOf, timesOf } from '../checkers/node-history.ts';
 import type { Period, Periods } from '../checkers/periods.ts';
 import type { Message } from './observer.ts';
 import type { HostTruth, RemoteTruth } from './truth.ts';
@@ -41,13 +41,15 @@ export function falseFailures(run: Run): string[] {
 
 function isExplained(
   { failedAfterMs, truth }: Run,
-  { host, living, undisturbed }: HostTruth,
+  { host, living, undisturbed, inContact }: HostTruth,
   event: HealthEvent,
 ): boolean {
   // The agent itself has reported that it was gone.
   if (event.Cause === 'late')
     return host.history.absences.some(
-      (absence) => explains(absence, event) || (absence.hasBooted && isDatedByServers(truth, absence, event)),
+      (absence) =>
+        explains(absence, event) ||
+        [truth.quorum, inContact].some((contact) => isDatedByEndOf(contact, absence, event)),
     );
   const atMs = timeOf(event);
   const fromMs = atMs - failedAfterMs / 2;
@@ -57,16 +59,15 @@ function isExplained(
   return !couldReconnect && !living.covers(atMs - failedAfterMs * 0.8, atMs);
 }
 
-/** Whether a power cut has the time at which the servers lost their quorum, shortly before it. */
-function isDatedByServers(
-  { quorum }: RemoteTruth,
-  { fromMs }: Pick<Period, 'fromMs'>,
-  event: HealthEvent,
-): boolean {
+/** Whether a power cut is dated as if it had happened when the host lost contact, shortly before it. */
+function isDatedByEndOf(contact: Periods, absence: Absence, event: HealthEvent): boolean {
+  const { hasBooted, fromMs } = absence;
   const observedMs = Math.min(...timesOf(event));
-  return quorum.list.some(
-    ({ untilMs }) =>
-      untilMs <= fromMs && fromMs - untilMs <= 30_000 && Math.abs(observedMs - untilMs) <= 2_000,
+  return (
+    hasBooted &&
+    contact.list
+      .filter(({ untilMs }) => untilMs <= fromMs && fromMs - untilMs <= 30_000)
+      .some(({ untilMs }) => untilMs - earlyMsOf(absence) <= observedMs && observedMs <= untilMs + 2_000)
   );
 }
 
