@@ -4,6 +4,7 @@
  */
 import type { Alert } from '../../../server/notify/notification.ts';
 import { timeOf } from '../checkers/node-history.ts';
+import type { Period } from '../checkers/periods.ts';
 import { wallStartMs } from '../machine/clock.ts';
 import { overlapMs, type Run, verdictDueMs } from './event-rules.ts';
 import type { HostTruth } from './truth.ts';
@@ -91,7 +92,7 @@ export function wrongSiteReasons({ truth, events, messages, failedAfterMs }: Run
 export function untoldFailures(run: Run): string[] {
   return run.truth.hosts.flatMap(({ name, site, host, silent }) =>
     silent.list.flatMap((period) => {
-      const dueMs = verdictDueMs(run, site, period) + deliveryMs;
+      const dueMs = notificationDueMs(run, site, period);
       const isShutDown = host.history.absences.some(
         (each) => each.cause === 'stop' && overlapMs(each, period.fromMs - 1, dueMs) > 0,
       );
@@ -114,6 +115,13 @@ export function untoldFailures(run: Run): string[] {
         : `${name} was silent from ${period.fromMs / 1_000} s on, and nobody was told by ${dueMs / 1_000} s`;
     }),
   );
+}
+
+/** Until the servers can be reached again, they cannot tell which hosts are gone, so the time begins anew then. */
+function notificationDueMs(run: Run, site: string, period: Period): number {
+  const dueMs = verdictDueMs(run, site, period) + deliveryMs;
+  const closed = run.truth.closed.list.find(({ untilMs }) => period.fromMs < untilMs && untilMs <= dueMs);
+  return closed ? notificationDueMs(run, site, { ...period, fromMs: closed.untilMs }) : dueMs;
 }
 
 /**
