@@ -27,6 +27,8 @@ const connectMs = 4_000;
 
 /** Time from the last answer of an agent to the event of its return. */
 const returnMs = 10_000;
+/** The time in which an agent notices that it has no server, and begins to record exactly that it runs. */
+const serversMissedMs = 30_000;
 
 export function falseFailures(run: Run): string[] {
   return run.events
@@ -34,22 +36,20 @@ export function falseFailures(run: Run): string[] {
     .flatMap((event) => {
       const heard = run.truth.hostsOf(event.Node).find((host) => !isExplained(run, host, event));
       return heard
-        ? `event ${event.Offset} says that ${event.Node} failed, but ${heard.name} ran and could connect`
+        ? `event ${event.Offset} says that ${event.Node} failed at ${Math.min(...timesOf(event)) / 1_000} s, but ${heard.name} ran and could connect`
         : [];
     });
 }
 
 function isExplained(
-  { failedAfterMs, truth }: Run,
+  { failedAfterMs }: Run,
   { host, living, undisturbed, inContact }: HostTruth,
   event: HealthEvent,
 ): boolean {
   // The agent itself has reported that it was gone.
   if (event.Cause === 'late')
     return host.history.absences.some(
-      (absence) =>
-        explains(absence, event) ||
-        [truth.quorum, inContact].some((contact) => isDatedByEndOf(contact, absence, event)),
+      (absence) => explains(absence, event) || isDatedByLostContact(inContact, absence, event),
     );
   const atMs = timeOf(event);
   const fromMs = atMs - failedAfterMs / 2;
@@ -59,15 +59,15 @@ function isExplained(
   return !couldReconnect && !living.covers(atMs - failedAfterMs * 0.8, atMs);
 }
 
-/** Whether a power cut is dated as if it had happened when the host lost contact, shortly before it. */
-function isDatedByEndOf(contact: Periods, absence: Absence, event: HealthEvent): boolean {
-  const { hasBooted, fromMs } = absence;
+/** Whether a power cut is dated by a last sign of life, after which the host had no sure contact with the servers. */
+function isDatedByLostContact(inContact: Periods, absence: Absence, event: HealthEvent): boolean {
   const observedMs = Math.min(...timesOf(event));
+  const nextSignMs = observedMs + earlyMsOf(absence);
   return (
-    hasBooted &&
-    contact.list
-      .filter(({ untilMs }) => untilMs <= fromMs && fromMs - untilMs <= 30_000)
-      .some(({ untilMs }) => untilMs - earlyMsOf(absence) <= observedMs && observedMs <= untilMs + 2_000)
+    absence.hasBooted &&
+    observedMs <= absence.fromMs &&
+    absence.fromMs - nextSignMs <= serversMissedMs &&
+    !inContact.covers(observedMs, nextSignMs)
   );
 }
 
