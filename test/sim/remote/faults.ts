@@ -2,7 +2,7 @@
 import type { SeededRandom } from '../machine/random.ts';
 import type { SystemHost } from '../system/host.ts';
 import type { RemoteCluster } from './cluster.ts';
-import { HttpProxy } from './http-proxy.ts';
+import type { HttpProxy } from './http-proxy.ts';
 import type { SimProxy } from './proxy.ts';
 import { badAttempts, flood } from './strangers.ts';
 
@@ -158,7 +158,7 @@ export class RemoteFaults {
       return () => {
         if (how !== 'hangs') return proxy.start();
         proxy.host.resume();
-        if (proxy instanceof HttpProxy) proxy.onLateDelivery();
+        proxy.onLateDelivery();
       };
     });
   }

@@ -19,8 +19,6 @@ export const proxySecrets = [proxyPassword, encodeURIComponent(proxyPassword), c
 export class HttpProxy extends SimProxy {
   /** The password that the proxy demands. */
   password = proxyPassword;
-  /** Called when a tunnel delivers old data of an agent, after it was closed or the proxy has hung. */
-  onLateDelivery = () => {};
   readonly #uplink: Uplink;
 
   constructor(host: SimHost, internet: Internet, uplink: Uplink) {

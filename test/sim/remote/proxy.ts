@@ -18,6 +18,8 @@ export abstract class SimProxy {
   status: number | null = null;
   /** The number of connections that the proxy has cut because of their age or of idleness. */
   cuts = 0;
+  /** Called when the proxy delivers old data of an agent, after its connection was closed or the proxy has hung. */
+  onLateDelivery = () => {};
   protected readonly internet: Internet;
   /** The address of the server, by the function that cuts the connection. */
   readonly #open = new Map<() => void, string>();

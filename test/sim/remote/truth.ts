@@ -5,7 +5,7 @@
 import { Periods } from '../checkers/periods.ts';
 import type { SystemHost } from '../system/host.ts';
 import type { RemoteCluster } from './cluster.ts';
-import type { HttpProxy } from './http-proxy.ts';
+import type { SimProxy } from './proxy.ts';
 
 const sampleMs = 250;
 
@@ -56,7 +56,8 @@ export class RemoteTruth {
       settled: new Periods(),
       inContact: new Periods(),
     }));
-    for (const proxy of cluster.httpProxies.values()) proxy.onLateDelivery = () => this.#noteContact(proxy);
+    for (const proxy of [...cluster.httpProxies.values(), ...(usesProxy ? [cluster.proxy] : [])])
+      proxy.onLateDelivery = () => this.#noteContact(proxy);
   }
 
   get sites(): string[] {
@@ -115,10 +116,11 @@ export class RemoteTruth {
    * TCP retransmits the data of a closed tunnel, and a proxy that has hung forwards what it has received
    * meanwhile. So the servers can hear a host that is cut off or dead by now.
    */
-  #noteContact(proxy: HttpProxy): void {
+  #noteContact(proxy: SimProxy): void {
     const { httpProxies, system } = this.#cluster;
     for (const { name, silent } of this.hosts)
-      if (httpProxies.get(name) === proxy) silent.set(false, system.clock.nowMs());
+      if (proxy === this.#cluster.proxy || proxy === httpProxies.get(name))
+        silent.set(false, system.clock.nowMs());
   }
 }
 
