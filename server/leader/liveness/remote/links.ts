@@ -103,10 +103,13 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
     const isSteady = (host: AliveHost) => answers(host) && host.heardForMs >= doubtAfterMs(row);
     const canWait = row.state === 'alive' && view.silentMs(row.name) < extendedMs(row);
     if (canWait && reachedInSite > 0 && count(site, isSteady, 'steady') === 0) continue;
+    // A server that does not reply, or has restarted, may have heard another host of the site in the window.
+    const isUncertain = ({ silentMs }: AliveHost) => silentMs > 0 && silentMs < (windowMs ?? 0);
     const give = (link: Verdict['link']) => verdicts.push({ row, link, reachedInSite });
     if (reachedInSite > 0) give(null);
     else if (hasFailedItself(view, site)) give('site');
     else if (hasSite && count(site, mayAnswer, 'may answer') > 0) continue;
+    else if (hasSite && canWait && count(site, isUncertain, 'uncertain') > 0) continue;
     else if (isInMaintenance(view, site)) give('site');
     else if (count(undefined, answers, 'answer') > 0) give(hasSite ? 'site' : null);
     else if (!view.state.remoteOutage?.isOpen && groups() < sitesMin) give(hasSite ? 'site' : null);

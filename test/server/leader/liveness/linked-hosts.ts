@@ -28,6 +28,7 @@ export class LinkedHosts extends CoreHarness {
   /** When each silent agent was last heard, and whether its host has lost power. */
   readonly #silent = new Map<string, { atMs: number; isOff: boolean }>();
   readonly #reports = new Map<string, RunReport>();
+  #followerStartedMs = -1e9;
   #term = new AbortController();
   #leader!: RemoteLiveness;
 
@@ -61,7 +62,7 @@ export class LinkedHosts extends CoreHarness {
         runHistory: async (node) => this.#reports.get(node) ?? { recordedForMs: 1e9, gaps: [] },
         contacts: async (server, { hosts }) => ({
           server,
-          upMs: 1e9,
+          upMs: clock.nowMs() - (server === 's3' ? this.#followerStartedMs : -1e9),
           leaving: [],
           contacts: hosts.map(({ node }) => ({
             contactAgoMs: clock.nowMs() - (this.#silent.get(node)?.atMs ?? clock.nowMs()),
@@ -70,6 +71,10 @@ export class LinkedHosts extends CoreHarness {
       },
       this.#term.signal,
     );
+  }
+
+  restartFollower(): void {
+    this.#followerStartedMs = this.#clock.nowMs();
   }
 
   /** Adds the hosts `SITE-1` and so on, or one host without a site if `hosts` is empty. */

@@ -91,6 +91,25 @@ test('the recovery names the hosts that have lost changes in this outage', async
   }
 });
 
+test.each([
+  [true, 'ops firing lisbon-1'],
+  [false, 'ops firing lisbon'],
+])(
+  'the verdict about a site waits for a host that a lost server may have heard (it returns: %s)',
+  async (returns, told) => {
+    const { cluster } = await withSite({}, {});
+    cluster.cutOff('lisbon-1');
+    await cluster.run(25);
+    cluster.cutOff('lisbon-2');
+    await cluster.run(15);
+    cluster.restartFollower();
+    await cluster.run(25);
+    if (returns) await cluster.connect('lisbon-2');
+    await cluster.run(30);
+    expect(cluster.told()).toEqual([told]);
+  },
+);
+
 test('a host that stays away is notified after its failed_after, also with a new leader every 40 s', async () => {
   const { cluster, hosts } = await withSite({}, {}, {});
   cluster.powerOff(...hosts);
