@@ -29,6 +29,8 @@ const connectMs = 4_000;
 const returnMs = 10_000;
 /** The time in which an agent notices that it has no server, and begins to record exactly that it runs. */
 const serversMissedMs = 30_000;
+/** An agent waits for the answer to a ping before it begins the pause until the next one. */
+const roundTripMs = 1_000;
 
 export function falseFailures(run: Run): string[] {
   return run.events
@@ -49,7 +51,7 @@ function isExplained(
   // The agent itself has reported that it was gone.
   if (event.Cause === 'late')
     return host.history.absences.some(
-      (absence) => explains(absence, event) || isDatedByLostContact(inContact, absence, event),
+      (absence) => explains(absence, event) || isDatedByLastSign(inContact, absence, event),
     );
   const atMs = timeOf(event);
   const fromMs = atMs - failedAfterMs / 2;
@@ -59,15 +61,15 @@ function isExplained(
   return !couldReconnect && !living.covers(atMs - failedAfterMs * 0.8, atMs);
 }
 
-/** Whether a power cut is dated by a last sign of life, after which the host had no sure contact with the servers. */
-function isDatedByLostContact(inContact: Periods, absence: Absence, event: HealthEvent): boolean {
+/** Whether a power cut is dated by a last sign of life: before the next one was due, the power or the contact failed. */
+function isDatedByLastSign(inContact: Periods, absence: Absence, event: HealthEvent): boolean {
   const observedMs = Math.min(...timesOf(event));
-  const nextSignMs = observedMs + earlyMsOf(absence);
+  const nextSignMs = observedMs + earlyMsOf(absence) + roundTripMs;
+  const ranOnMs = absence.fromMs - nextSignMs;
   return (
     absence.hasBooted &&
     observedMs <= absence.fromMs &&
-    absence.fromMs - nextSignMs <= serversMissedMs &&
-    !inContact.covers(observedMs, nextSignMs)
+    (ranOnMs <= 0 || (ranOnMs <= serversMissedMs && !inContact.covers(observedMs, nextSignMs)))
   );
 }
 
