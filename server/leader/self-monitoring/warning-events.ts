@@ -14,10 +14,10 @@ import {
 import { plainTitle } from '../../notify/word/render.ts';
 import { openWarnings, type ServerWarning } from '../../state/fsm/cluster/server-warnings.ts';
 import type { SubscriberUpdate } from '../../state/fsm/notify/subscriber-updates.ts';
-import { namesOf, serverProblem } from '../../state/fsm/problems/servers.ts';
+import { delayLeftMs, namesOf, serverProblem } from '../../state/fsm/problems/servers.ts';
 import { plannedOf } from '../../state/fsm/silences/planned-suppression.ts';
 import type { State } from '../../state/fsm/state.ts';
-import { isTooShort, warningContent } from './warning-sender.ts';
+import { warningContent } from './warning-sender.ts';
 
 /** Returns what subscribers do not know yet about the warnings at `wallMs` (Unix milliseconds). */
 export function warningUpdates(
@@ -36,7 +36,7 @@ export function warningUpdates(
     if (warning.kind === 'remote') alert.subject!.Evidence.Affects = [everything];
     return [
       subscriberUpdateOf(`problem ${problem.id}`, problem, problem.severity, suppressed),
-      ...(isTooShort(warning, wallMs) ? [] : [{ ...alert, Title: titleOf(warning, false) }]),
+      ...(delayLeftMs(warning, wallMs) > 0 ? [] : [{ ...alert, Title: titleOf(warning, false) }]),
     ];
   });
   const ends: SubscriberUpdate[] = [];

@@ -25,7 +25,7 @@ import {
   type ServerWarning,
   type WarningDraft,
 } from '../../state/fsm/cluster/server-warnings.ts';
-import { isUnrouted, namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
+import { delayLeftMs, isUnrouted, namesOf, severityOf } from '../../state/fsm/problems/servers.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { mayStateDurations } from '../../state/fsm/unconfirmed-stop.ts';
 import type { LeaderContext } from '../context.ts';
@@ -33,13 +33,6 @@ import { forgottenAfterMs, forgottenProblems } from './forgotten-maintenance.ts'
 import { retryPauseMs } from './retry-pause.ts';
 
 const rejectedRetryMs = 60_000;
-/**
- * Delay before a configuration difference is notified, because the servers always differ for a while when a
- * change is rolled out.
- */
-const configDelayMs = 300_000;
-/** Time to add the next receiver on the web page. */
-const unroutedDelayMs = 30_000;
 
 /** What a receiver was told of an open warning. */
 interface Told {
@@ -54,15 +47,6 @@ interface Told {
   readonly isEndRejected?: boolean;
   /** Set if the warning was not sent, because another one stood for it. */
   readonly wasCovered?: boolean;
-}
-
-/** Whether the warning has not lasted long enough to be notified at `wallMs` (Unix milliseconds). */
-export function isTooShort(warning: ServerWarning, wallMs: number): boolean {
-  const { kind, sinceWallMs, endedWallMs } = warning;
-  return (
-    kind === 'config' &&
-    (endedWallMs ?? wallMs) - sinceWallMs < (isUnrouted(warning) ? unroutedDelayMs : configDelayMs)
-  );
 }
 
 /** Returns what a receiver reads that may be a customer's chat. */
@@ -214,7 +198,7 @@ export class WarningSender {
         (severityOf(warning) === 'critical' || isForgotten) &&
         isRecipient;
       if (sent === 1 && isOpen && !isRefreshDue && !hasChanged && !isReminder && !hasMoved) continue;
-      if (sent === 0 && isTooShort(warning, clock.wallMs())) {
+      if (sent === 0 && delayLeftMs(warning, clock.wallMs()) > 0) {
         if (!isOpen) await propose({ kind: 'warning.sent', offset: warning.offset, name, sent: 2 });
         continue;
       }

@@ -11,6 +11,7 @@ import { isCausedBy } from '../../state/fsm/causes/held-back.ts';
 import { ruleOf } from '../../state/fsm/former-rules.ts';
 import { deliveryOf, reachesAny } from '../../state/fsm/notify/receipts.ts';
 import { withReceipts } from '../../state/fsm/notify/table.ts';
+import { delayLeftMs } from '../../state/fsm/problems/servers.ts';
 import { rowWithKey } from '../../state/fsm/problems/state.ts';
 import type { State } from '../../state/fsm/state.ts';
 import { eventLogReceiver } from '../notification.ts';
@@ -90,10 +91,8 @@ export function* notificationsOf(
       if (!configured.has(name)) notified.delete(name);
       if (!configured.has(name) || notified.has(name)) waiting.delete(name);
     }
-    const undelivered = [
-      ...Map.groupBy([...waiting], (name) => (rejecting.has(name) ? 'rejected by' : 'not yet delivered to')),
-    ].map(([phrase, names]) => `${phrase} ${names.join(', ')}`);
-    const withheld = withheldOf(pass, problem, notified, undelivered, namesParents);
+    const unsent = unsentOf([...waiting], rejecting, warning ? delayLeftMs(warning, now.wallMs) : 0);
+    const withheld = withheldOf(pass, problem, notified, unsent, namesParents);
     return {
       ...listedTitle(state.catalog, problem),
       notified: [...notified].sort(),
@@ -144,11 +143,27 @@ function isCausedBySilencedRoot(pass: Pass, problem: Problem): boolean {
   return unplanned.length > 0 && unplanned.every((cause) => isCausedBySilencedRoot(pass, cause));
 }
 
+/** Words the receivers that wait for a notification. `leftMs` is the time until a warning about the servers is due. */
+function unsentOf(
+  waiting: readonly string[],
+  rejecting: ReadonlySet<string>,
+  leftMs: number,
+): ProblemNotifications['withheld'] {
+  if (waiting.length === 0) return null;
+  if (leftMs > 0)
+    return { reason: 'delay', text: `${waiting.join(', ')} will be notified in ${durationText(leftMs)}` };
+  const byPhrase = Map.groupBy(waiting, (name) =>
+    rejecting.has(name) ? 'rejected by' : 'not yet delivered to',
+  );
+  const texts = [...byPhrase].map(([phrase, names]) => `${phrase} ${names.join(', ')}`);
+  return { reason: 'delivery', text: texts.join('; ') };
+}
+
 function withheldOf(
   pass: Pass,
   problem: Problem,
   notified: ReadonlySet<string>,
-  undelivered: readonly string[],
+  unsent: ProblemNotifications['withheld'],
   namesParents: boolean,
 ): ProblemNotifications['withheld'] {
   const suppression = pass.suppression(problem);
@@ -170,7 +185,7 @@ function withheldOf(
   }
   if (suppression !== null)
     return { reason: suppression.kind, text: `${suppression.kind.replace('_', ' ')}: ${suppression.reason}` };
-  if (undelivered.length > 0) return { reason: 'delivery', text: undelivered.join('; ') };
+  if (unsent !== null) return unsent;
   if (pass.input.config.routes.length === 0)
     return { reason: 'no_route', text: 'no receivers are configured' };
   if (problem.kind === 'server') return null;

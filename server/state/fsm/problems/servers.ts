@@ -23,7 +23,7 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
     disk: subject.startsWith(eventsSubject) ? 'Event log' : 'Free space of data_dir',
     delivery: subject === '' ? 'Delivery of notifications' : deliveryNamePrefix + subject,
     notify: 'Notifications',
-    config: subject === 'definitions' ? 'Applied definitions' : 'Configuration of notifications',
+    config: 'Configuration of the servers',
     maintenance: 'Maintenance without an end',
     members: 'Gossip membership',
     remote: 'Link to the remote agents',
@@ -50,6 +50,22 @@ export function unroutedSubject(severity: Problem['severity']): string {
 
 export function isUnrouted({ kind, subject }: Pick<ServerWarning, 'kind' | 'subject'>): boolean {
   return kind === 'config' && subject.startsWith('unrouted ');
+}
+
+/**
+ * Delay before a configuration difference is notified, because the servers always differ for a while when a
+ * change is rolled out.
+ */
+const configDelayMs = 300_000;
+/** Time to add the next receiver on the web page. */
+const unroutedDelayMs = 30_000;
+
+/** Returns how much longer the warning must last until it is notified, or 0. `wallMs` is the present time. */
+export function delayLeftMs(warning: ServerWarning, wallMs: number): number {
+  const { kind, sinceWallMs, endedWallMs } = warning;
+  if (kind !== 'config') return 0;
+  const delayMs = isUnrouted(warning) ? unroutedDelayMs : configDelayMs;
+  return Math.max(0, sinceWallMs + delayMs - (endedWallMs ?? wallMs));
 }
 
 /** Converts an open warning of the servers to a problem, with its durations counted up to `wallMs`. */

@@ -63,6 +63,10 @@ test('a follower that differs is shown at once, and notified only if that lasts'
   const { servers } = await until(cluster, leader.rpc.call('server.list', { stale: true }));
   expect(servers.flatMap((server) => server.warnings ?? [])).toEqual(warnings);
   expect(told()).toEqual([]);
+  const { problems } = await until(cluster, leader.rpc.call('problems.list', {}));
+  expect(problems.map(({ withheld }) => withheld?.text)).toEqual([
+    expect.stringMatching(/^ops will be notified in [45] min/),
+  ]);
   await cluster.settle(300_000);
   expect(await warningsWith(usual)).toEqual([]);
   expect(told()).toEqual(['ops firing 1: s3/_server_config', 'ops resolved 2: s3/_server_config']);
