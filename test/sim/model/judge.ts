@@ -206,7 +206,7 @@ class Judge {
     for (const { name, delayS, repeatS, groupS = 0 } of [...chats, ...programs]) {
       if (this.#isAcknowledged(failure, name)) continue;
       // The pauses of a crash loop do not count, and an escalation waits anew whenever the root changes.
-      const waitS = delayS * (failure.loop ? 2 : 1.1) + groupS;
+      const waitS = delayS * (roots.some(({ loop }) => loop) ? 2 : 1.1) + groupS;
       const root =
         delayS > 0 && roots.length > 1
           ? ` (${roots.map((each) => `${each.thing.name} from ${each.fromS} s`).join(', ')})`

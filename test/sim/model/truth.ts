@@ -135,16 +135,19 @@ export class Truth {
       (!thing.alsoOn && !this.#history.isExact && needs(thing, other)) ||
       (isWholeService && !thing.alsoOn && other === thing.on);
     // A failing instance that was deregistered keeps its service down, also after its host is retired.
-    const wasDeployedWhileDown = ({ fromS }: Failure) =>
-      this.#history.actions.some(
-        (action) =>
-          action.what.startsWith('is deployed') &&
-          'thing' in action &&
-          action.thing === thing &&
-          this.#failures.some((each) => isCause(each.thing) && each.fromS <= action.atS && fromS <= each.toS),
+    const { actions, failures } = this.#history;
+    const deregisteredS = () => [
+      ...actions.flatMap((each) =>
+        each.what.startsWith('is deployed') && 'thing' in each && each.thing === thing ? each.atS : [],
+      ),
+      ...failures.flatMap((each) => (each.loop && each.thing === thing ? each.fromS + each.loop.runS : [])),
+    ];
+    const wasDeregisteredWhileDown = ({ fromS }: Failure) =>
+      deregisteredS().some((atS) =>
+        this.#failures.some((each) => isCause(each.thing) && each.fromS <= atS && fromS <= each.toS),
       );
     const endS = (each: Failure) =>
-      each.toS + (isWholeService && each.isRetired && wasDeployedWhileDown(each) ? replacedAfterS : 0);
+      each.toS + (isWholeService && each.isRetired && wasDeregisteredWhileDown(each) ? replacedAfterS : 0);
     return this.#failures.filter((each) => isCause(each.thing) && this.nowS < endS(each) + withinS);
   }
 
