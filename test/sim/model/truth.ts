@@ -154,7 +154,9 @@ export class Truth {
   /** The failure, and the failures of its parents, near or far, with which it has begun. */
   withRoots(failure: Failure): Failure[] {
     const found = new Set([failure]);
-    for (const { thing, loop, fromS } of found) {
+    for (const each of found) {
+      const { thing, loop } = each;
+      const fromS = this.#beganS(each);
       for (const other of this.#failures) {
         if (!isCritical(other) || this.nowS >= other.toS) continue;
         // An instance that is removed for long is told as a service that is down, which a check of its host explains.
@@ -165,6 +167,12 @@ export class Truth {
       }
     }
     return [...found];
+  }
+
+  /** A failure that only changes the severity of the one before it has begun with that one. */
+  #beganS({ thing, fromS }: Failure): number {
+    const before = this.#history.failures.find((each) => each.thing === thing && each.toS === fromS);
+    return before === undefined ? fromS : this.#beganS(before);
   }
 
   /** The roots that the failure had until a moment ago. It has not lasted long enough without them to be due. */
