@@ -33,9 +33,10 @@ export function addProblemUpdates(
   const open = announced?.status === 'passing' ? null : announced;
   const suppressed = currentSuppressedText(pass, problem, record) ?? open?.suppressed;
   if (suppressed === undefined) return record;
-  // No result confirms a paused problem after a loss of events, so only another suppression opens it again.
-  const isUnconfirmed = isOutdated && ended === null && problem.paused !== '';
-  if (isUnconfirmed && (open === null || open.suppressed === suppressed)) return record;
+  // After a loss of events, any update opens the problem again, so a paused problem waits for a result. A host
+  // may stay shut down for long, and subscribers must still learn when a suppression begins or ends.
+  const isNews = problem.paused === 'left' && open !== null && open.suppressed !== suppressed;
+  if (isOutdated && ended === null && problem.paused !== '' && !isNews) return record;
   if (open === null) {
     const isAnnouncedEnd = ended !== null && announced !== null && problem.severityOffset <= announced.offset;
     if (isAnnouncedEnd || !counts(pass, problem)) return record;

@@ -23,7 +23,7 @@ export function namesOf({ kind, node, subject }: Pick<ServerWarning, 'kind' | 'n
     disk: subject.startsWith(eventsSubject) ? 'Event log' : 'Free space of data_dir',
     delivery: subject === '' ? 'Delivery of notifications' : deliveryNamePrefix + subject,
     notify: 'Notifications',
-    config: 'Configuration of the servers',
+    config: subject === 'definitions' ? 'Applied definitions' : 'Configuration of notifications',
     maintenance: 'Maintenance without an end',
     members: 'Gossip membership',
     remote: 'Link to the remote agents',
