@@ -160,7 +160,7 @@ export class Truth {
       for (const other of this.#failures) {
         if (!isCritical(other) || this.nowS >= other.toS) continue;
         // An instance that is removed for long is told as a service that is down, which a check of its host explains.
-        if (loop && loop.pauseS > 300 && other.thing.node === thing.node) found.add(other);
+        if (loop && loop.pauseS > toldWithinS && other.thing.node === thing.node) found.add(other);
         if (!needs(thing, other.thing)) continue;
         // A host that is down runs no checks, so it explains whatever happens on it.
         if (other.thing === thing.on || fromS <= other.fromS + withParentS + toldWithinS) found.add(other);
@@ -169,10 +169,11 @@ export class Truth {
     return [...found];
   }
 
-  /** A failure that only changes the severity of the one before it has begun with that one. */
-  #beganS({ thing, fromS }: Failure): number {
-    const before = this.#history.failures.find((each) => each.thing === thing && each.toS === fromS);
-    return before === undefined ? fromS : this.#beganS(before);
+  /** A warning that directly follows a critical failure is the rest of that failure. */
+  #beganS(failure: Failure): number {
+    const isBefore = (each: Failure) =>
+      each.thing === failure.thing && each.toS === failure.fromS && isCritical(each) && !isCritical(failure);
+    return (this.#history.failures.find(isBefore) ?? failure).fromS;
   }
 
   /** The roots that the failure had until a moment ago. It has not lasted long enough without them to be due. */

@@ -118,9 +118,14 @@ export class RemoteTruth {
    */
   #noteContact(proxy: SimProxy): void {
     const { httpProxies, system } = this.#cluster;
-    for (const { name, silent } of this.hosts)
-      if (proxy === this.#cluster.proxy || proxy === httpProxies.get(name))
-        silent.set(false, system.clock.nowMs());
+    const nowMs = system.clock.nowMs();
+    const closedMs = this.closed.list.at(-1)?.fromMs ?? nowMs;
+    for (const { name, silent } of this.hosts) {
+      // The reverse proxy has no data of a host that was silent before that proxy began to hang.
+      const hasData =
+        proxy === this.#cluster.proxy ? !silent.covers(closedMs - 1, nowMs) : proxy === httpProxies.get(name);
+      if (hasData) silent.set(false, nowMs);
+    }
   }
 }
 
