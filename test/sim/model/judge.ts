@@ -651,8 +651,12 @@ class Judge {
     // Many short periods are stored as one.
     if (status === 'flapping') return;
     // Nobody records anything while the only server is down. That gap begins with its last write.
+    // If the failure ends before the check runs again, nothing shows that it has outlasted the gap.
+    const isUnconfirmed = (atS: number) =>
+      atS < nowS && own !== undefined && own.toS <= atS + 10 + website.intervalS;
     const isGap = ({ what, atS }: Action) =>
-      (what === 'the leader is killed' || what === 'the leader restarts') && Math.abs(nowS - atS) <= 10;
+      (what === 'the leader is killed' || what === 'the leader restarts') &&
+      (Math.abs(nowS - atS) <= 10 || isUnconfirmed(atS));
     if (status === '' && this.#history.fleet.servers === 1 && this.#history.actions.some(isGap)) return;
     if (
       own
