@@ -29,8 +29,6 @@ const connectMs = 4_000;
 const returnMs = 10_000;
 /** The time in which an agent notices that it has no server, and begins to record exactly that it runs. */
 const serversMissedMs = 30_000;
-/** An agent waits for the answer to a ping before it begins the pause until the next one. */
-const roundTripMs = 1_000;
 
 export function falseFailures(run: Run): string[] {
   return run.events
@@ -45,13 +43,13 @@ export function falseFailures(run: Run): string[] {
 
 function isExplained(
   { failedAfterMs }: Run,
-  { host, living, undisturbed, inContact }: HostTruth,
+  { host, living, undisturbed }: HostTruth,
   event: HealthEvent,
 ): boolean {
   // The agent itself has reported that it was gone.
   if (event.Cause === 'late')
     return host.history.absences.some(
-      (absence) => explains(absence, event) || isDatedByLastSign(inContact, absence, event),
+      (absence) => explains(absence, event) || isDatedByLastSign(absence, event),
     );
   const atMs = timeOf(event);
   const fromMs = atMs - failedAfterMs / 2;
@@ -61,16 +59,13 @@ function isExplained(
   return !couldReconnect && !living.covers(atMs - failedAfterMs * 0.8, atMs);
 }
 
-/** Whether a power cut is dated by a last sign of life: before the next one was due, the power or the contact failed. */
-function isDatedByLastSign(inContact: Periods, absence: Absence, event: HealthEvent): boolean {
-  const observedMs = Math.min(...timesOf(event));
-  const nextSignMs = observedMs + earlyMsOf(absence) + roundTripMs;
-  const ranOnMs = absence.fromMs - nextSignMs;
-  return (
-    absence.hasBooted &&
-    observedMs <= absence.fromMs &&
-    (ranOnMs <= 0 || (ranOnMs <= serversMissedMs && !inContact.covers(observedMs, nextSignMs)))
-  );
+/**
+ * Whether a power cut is dated by the last sign of life before it. That can be old, because any fault may have
+ * ended the host's connection first.
+ */
+function isDatedByLastSign(absence: Absence, event: HealthEvent): boolean {
+  const earlyMs = absence.fromMs - Math.min(...timesOf(event));
+  return absence.hasBooted && earlyMs >= 0 && earlyMs <= earlyMsOf(absence) + serversMissedMs;
 }
 
 export function falseRecoveries({ truth, events }: Run): string[] {

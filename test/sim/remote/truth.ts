@@ -22,8 +22,6 @@ export interface HostTruth {
   readonly undisturbed: Periods;
   /** The host was undisturbed, and no host behind its link tried to connect. */
   readonly settled: Periods;
-  /** The host was undisturbed, and its NAT kept its connection. */
-  readonly inContact: Periods;
 }
 
 export class RemoteTruth {
@@ -38,14 +36,11 @@ export class RemoteTruth {
   readonly #usesProxy: boolean;
   /** By host name: `Uplink.dials` at the last sample. */
   readonly #dials = new Map<string, number>();
-  /** The same for `Uplink.forgets`. */
-  readonly #forgets = new Map<string, number>();
   #term: unknown;
 
   constructor(cluster: RemoteCluster, usesProxy: boolean) {
     this.#cluster = cluster;
     this.#usesProxy = usesProxy;
-    this.#term = termOf(cluster);
     this.hosts = cluster.remotes.map((host) => ({
       host,
       name: host.name,
@@ -54,7 +49,6 @@ export class RemoteTruth {
       silent: new Periods(),
       undisturbed: new Periods(),
       settled: new Periods(),
-      inContact: new Periods(),
     }));
     for (const proxy of [...cluster.httpProxies.values(), ...(usesProxy ? [cluster.proxy] : [])])
       proxy.onLateDelivery = () => this.#noteContact(proxy);
@@ -84,7 +78,7 @@ export class RemoteTruth {
       (each) => runs(each) && !each.host.disk.isFull && each.host.disk.slowFlushMs === 0,
     );
     const hasQuorum = isMajority(working) && network.firewall.rules.length === 0;
-    const term = termOf(this.#cluster);
+    const term = system.leader?.api?.raftStatus()?.term;
     const isCalm =
       hasQuorum && working.length === servers.length && term !== undefined && term === this.#term;
     this.#term = term;
@@ -95,7 +89,7 @@ export class RemoteTruth {
     this.quorum.set(hasQuorum, nowMs);
     this.calm.set(isCalm, nowMs);
     this.closed.set(isClosed, nowMs);
-    for (const { host, name, living, silent, undisturbed, settled, inContact } of this.hosts) {
+    for (const { host, name, living, silent, undisturbed, settled } of this.hosts) {
       const link = this.#cluster.link(name);
       // Without DNS, a process has an address only if it has connected before.
       const hasAddress = link.hasDns || link.connectedProcesses.get(host.host) === host.host.starts;
@@ -107,8 +101,6 @@ export class RemoteTruth {
       undisturbed.set(isUndisturbed, nowMs);
       settled.set(isUndisturbed && link.dials === this.#dials.get(name), nowMs);
       this.#dials.set(name, link.dials);
-      inContact.set(isUndisturbed && link.forgets === (this.#forgets.get(name) ?? 0), nowMs);
-      this.#forgets.set(name, link.forgets);
     }
   }
 
@@ -127,10 +119,6 @@ export class RemoteTruth {
       if (hasData) silent.set(false, nowMs);
     }
   }
-}
-
-function termOf({ system }: RemoteCluster): number | undefined {
-  return system.leader?.api?.raftStatus()?.term;
 }
 
 function runs({ up, host }: SystemHost): boolean {

@@ -26,8 +26,6 @@ export class Uplink {
   bytes = 0;
   /** The number of connections that were attempted. */
   dials = 0;
-  /** How often the router has forgotten its connections. */
-  forgets = 0;
   /** For each host: `SimHost.starts` of the last process that has reached a server. */
   readonly connectedProcesses = new Map<SimHost, number>();
   readonly #random: SeededRandom;
@@ -48,7 +46,6 @@ export class Uplink {
    * The router forgets all connections. It drops their packets, or answers those of the client with a reset.
    */
   forget(how: 'lost' | 'reset' = 'lost'): void {
-    this.forgets += 1;
     this.#table.fate = how;
     this.#table = { fate: 'arrives' };
   }
