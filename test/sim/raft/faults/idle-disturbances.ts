@@ -117,14 +117,21 @@ class IdleDisturbances {
    * One follower loses contact with the leader and asks for votes. The other servers must keep the leader.
    */
   async #followerMissesLeader(): Promise<void> {
-    const { violations } = this.#cluster;
+    const { violations, network, clock } = this.#cluster;
+    // A lost or late packet stalls its stream. If that made further followers miss the leader too, they would
+    // rightly elect another one.
+    const { tailMaxMs = 0 } = network.linkQuality;
+    network.linkQuality = { ...network.linkQuality, lossShare: 0, tailShare: 0 };
+    await clock.settleFor(tailMaxMs);
+    await this.#converge();
+    if (!violations.none) return;
     const leader = this.#leader;
     const isolated = this.#random.pick(this.#present.filter((server) => server !== leader));
     if (isolated === undefined || !this.#haveMajority(isolated)) return this.#transferLeadership();
     this.#cluster.note(`${isolated.name} receives nothing from ${leader.name}`);
     const { term } = leader.consensus!.raftNode.softState;
     this.#blockMessagesTo(isolated, [leader]);
-    await this.#cluster.clock.settleFor(faultMs);
+    await clock.settleFor(faultMs);
     // Autopilot may have made it the second voter meanwhile. Then the leader has no majority and must step
     // down.
     if (leader.consensus !== null && !this.#haveMajority(isolated, leader)) return;
