@@ -559,7 +559,9 @@ export class LongPlay {
       signature,
       receiver: 'ops',
     });
-    if (incidentAlerts(this.#state, incident, target.receiver)?.length !== 1) return false;
+    // The link belongs to an incident, whose members change. A customer confirms only if its page lists this thing alone.
+    const listed = incidentAlerts(this.#state, incident, target.receiver) ?? [];
+    if (listed.map(({ alert }) => this.#nameOf(alert, '')).join() !== name) return false;
     const body = { ...target, by: guestOf(receiver) };
     if (earlierPerson(this.#state, body) === null) this.#write({ kind: 'notify.acknowledge', ...body });
     return true;
