@@ -2,6 +2,7 @@
 import type { Violation } from '../checkers/violations.ts';
 import type { Told } from '../model/history.ts';
 import { thingOf } from '../model/truth.ts';
+import { isMachine } from './fleet.ts';
 import { movesChecks, type Pair } from './random-pair.ts';
 
 /** From the message that something is down to the message that it is up again, perhaps with a warning. */
@@ -42,7 +43,7 @@ function outagesOf(told: readonly Told[]): Outage[] {
 }
 
 function compare(
-  { difference, second: { fleet, quiets } }: Pair,
+  { difference, second: { fleet, quiets, failures } }: Pair,
   first: readonly Outage[],
   second: readonly Outage[],
 ): Violation[] {
@@ -60,8 +61,11 @@ function compare(
     if (related.includes(thing!) || isMassFailure) continue;
     // The leader's tasks run once a second. If other failures differ, so does the outage guard's wait of 10 s.
     let toleranceS = difference === 'a warning' || difference === 'acknowledgements' ? 2 : 12;
-    // Other agents check a target at other moments.
-    if (movesChecks(difference)) toleranceS += thing?.intervalS ?? 0;
+    // Other agents check a target at other moments. Which agent replaces a lost one depends on chance too.
+    const endS = Math.max(...before.map(({ toS }) => toS ?? Infinity));
+    const mayBeReassigned =
+      thing?.kind === 'website' && failures.some((each) => isMachine(each.thing) && each.fromS < endS);
+    if (movesChecks(difference) || mayBeReassigned) toleranceS += thing?.intervalS ?? 0;
     // A target that loses an agent gets a spare one, or else waits 30 s before the others decide alone.
     if (difference === 'a new host') toleranceS += 30;
     // A new leader waits 30 s for the reports of jobs, and counts the 60 s of a remote host's silence anew.
