@@ -32,6 +32,7 @@ describeWithNamespace('the actions of the web page', ['chromium-headless-shell']
   const errors: string[] = [];
   /** `reads` holds back the answers to reads. `changes` has the path of each change by its key. */
   const network = { reads: Promise.resolve(), answersToLose: 0, changes: new Map<string, string>() };
+  const requests = { begun: 0, ended: 0 };
 
   async function logIn(role: string): Promise<Page> {
     const create = ['acl', 'token', 'create', role, '--description', 'Ada', '--format', 'json'];
@@ -45,6 +46,7 @@ describeWithNamespace('the actions of the web page', ['chromium-headless-shell']
     tab.on('pageerror', (error) => errors.push(error.message));
     await tab.addInitScript(`localStorage.setItem('rollcall-token', '${JSON.parse(out).SecretID}')`);
     await tab.route(/\/v1\/(?!events\?)/, async (route) => {
+      requests.begun++;
       const request = route.request();
       const key = request.headers()['idempotency-key'];
       const response = await route.fetch().catch(() => undefined);
@@ -52,6 +54,7 @@ describeWithNamespace('the actions of the web page', ['chromium-headless-shell']
       if (request.method() === 'GET') await network.reads;
       const isLost = key !== undefined && network.answersToLose-- > 0;
       await (isLost || !response ? route.abort() : route.fulfill({ response })).catch(() => {});
+      requests.ended++;
     });
     return tab;
   }
@@ -115,8 +118,16 @@ describeWithNamespace('the actions of the web page', ['chromium-headless-shell']
   const press = ({ option }: PageAction, button: Locator) =>
     option ? button.focus().then(() => button.selectOption(option)) : button.press('Enter');
 
-  /** Taps twice at one place, whatever is there by then. Playwright aims anew if the page moves before the first tap. */
-  const doubleTap = (button: Locator) => button.dblclick({ delay: 40 });
+  /** A form grows when its lists of receivers and nodes arrive, and an answer can cause a further request. */
+  async function isLoaded(): Promise<void> {
+    const { begun } = requests;
+    await expect.poll(() => requests.begun - requests.ended, { timeout }).toBe(0);
+    await page.evaluate('new Promise((done) => requestAnimationFrame(() => setTimeout(done, 50)))');
+    if (requests.begun > begun) await isLoaded();
+  }
+
+  /** Taps twice at one place, whatever is there by then. A button that moves during the first tap would miss both. */
+  const doubleTap = (button: Locator) => isLoaded().then(() => button.dblclick({ delay: 40 }));
 
   describe.each(actions)('$name', (action) => {
     const { fields, required, question, effects, result, meanwhile } = action;
