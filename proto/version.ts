@@ -1,7 +1,7 @@
 /** Version of the program and of its Raft commands. */
 
 /** The version of rollcall. It must equal the version in package.json, which a test checks. */
-export const programVersion = '2.1.0-dev';
+export const programVersion = '2.1.0';
 
 /**
  * The Consul version that rollcall reports, and whose API and gossip it implements. Tools check this version:

@@ -1,5 +1,5 @@
 apiVersion: v2
 name: rollcall
 description: Runs a rollcall agent on each node, which reports the node and the cluster's workloads to servers outside the cluster.
-version: 2.1.0-dev
-appVersion: 2.1.0-dev
+version: 2.1.0
+appVersion: 2.1.0
