@@ -32,6 +32,8 @@ export interface LinkView {
   readonly clusterMs: number;
   /** The time since the election or the last pause of the leader. */
   readonly leadingMs: number;
+  /** The time since a server has started, or since the last reply of a server that no longer replies. */
+  readonly blindAgoMs: number;
   /** See `allowedMs`. Default: 0. */
   readonly busyWith?: number;
   /** For how long an overdue host has been silent. */
@@ -104,7 +106,8 @@ export function judge(view: LinkView, overdue: readonly RemoteRow[]): Verdict[] 
     const canWait = row.state === 'alive' && view.silentMs(row.name) < extendedMs(row);
     if (canWait && reachedInSite > 0 && count(site, isSteady, 'steady') === 0) continue;
     // A server that does not reply, or has restarted, may have heard another host of the site in the window.
-    const isUncertain = ({ silentMs }: AliveHost) => silentMs > 0 && silentMs < (windowMs ?? 0);
+    // For a host in doubt, `silentMs` leaves that time out. One with a longer setting may not be in doubt yet.
+    const isUncertain = ({ silentMs }: AliveHost) => (silentMs || view.blindAgoMs) < (windowMs ?? 0);
     const give = (link: Verdict['link']) => verdicts.push({ row, link, reachedInSite });
     if (reachedInSite > 0) give(null);
     else if (hasFailedItself(view, site)) give('site');

@@ -216,7 +216,7 @@ export class RemoteLiveness implements Presence {
     await this.#write([...exits, ...this.#saveCommands(current, nowMs)]);
     // The reply of a slow server may have arrived meanwhile.
     const silent = overdue.filter(({ name }) => this.#trackers.get(name)?.isInDoubt);
-    await this.#write(this.#linkCommands(silent, witnesses));
+    await this.#write(this.#linkCommands(silent, witnesses, blindUntilMs));
   }
 
   /**
@@ -261,13 +261,18 @@ export class RemoteLiveness implements Presence {
    * Returns the commands for the `overdue` hosts, and for the sites and other hosts that share a link with a
    * silent host.
    */
-  #linkCommands(overdue: readonly RemoteRow[], witnesses: ReadonlySet<string>): CommandBody[] {
+  #linkCommands(
+    overdue: readonly RemoteRow[],
+    witnesses: ReadonlySet<string>,
+    blindUntilMs: number,
+  ): CommandBody[] {
     const { clock, state, clusterMs } = this.#context;
     const nowMs = this.#nowMs();
     const view: LinkView = {
       state: state(),
       clusterMs: clusterMs(),
       leadingMs: nowMs - this.#resumedMs,
+      blindAgoMs: nowMs - blindUntilMs,
       busyWith: this.#busyWith(nowMs),
       silentMs: (node) => this.#trackers.get(node)?.silentMs(nowMs) ?? Infinity,
       alive: (site) =>

@@ -110,6 +110,25 @@ test.each([
   },
 );
 
+test.each([
+  [true, 'ops firing lisbon-1'],
+  [false, 'ops firing lisbon'],
+])(
+  'that verdict also waits for a host with a longer failed_after (it returns: %s)',
+  async (returns, told) => {
+    const { cluster } = await withSite({ failedAfterMs: 30_000 }, {});
+    cluster.cutOff('lisbon-1');
+    await cluster.run(14);
+    cluster.cutOff('lisbon-2');
+    await cluster.run(12);
+    cluster.restartFollower();
+    await cluster.run(7);
+    if (returns) await cluster.connect('lisbon-2');
+    await cluster.run(30);
+    expect(cluster.told()).toEqual([told]);
+  },
+);
+
 test('a host that stays away is notified after its failed_after, also with a new leader every 40 s', async () => {
   const { cluster, hosts } = await withSite({}, {}, {});
   cluster.powerOff(...hosts);
