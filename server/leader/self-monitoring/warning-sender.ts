@@ -229,7 +229,7 @@ export class WarningSender {
         updates,
       });
       // An end that is rejected again, although the receiver has accepted something since, is given up.
-      const isLastTry = known.isEndRejected && this.#delivery.health.get(name)?.lastFailure === null;
+      const isLastTry = known.isEndRejected && this.#delivery.health.get(name)?.sinceMs === null;
       const result = await receiver.send(notification, this.#signal);
       if (result.kind === 'delivered') {
         told.set(warning.offset, { alerts, updates, intervals, places });

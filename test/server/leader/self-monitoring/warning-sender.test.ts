@@ -14,8 +14,10 @@ import { webhook } from '../../notify/receivers.ts';
 async function withRejectedEnd() {
   const [harness, clock, { signal }] = [new FsmHarness(), new VirtualClock(), new AbortController()];
   const config = notifyConfigOf({ receivers: [webhook('ops')] });
-  const send = async ({ kind }: Notification) =>
-    kind === 'resolved' ? { kind: 'rejected', reason: 'HTTP 400' } : { kind: 'delivered', detail: '' };
+  const send = async ({ kind, key }: Notification) => {
+    if (key === 'hangs') await new Promise(() => {});
+    return kind === 'resolved' ? { kind: 'rejected', reason: 'HTTP 400' } : { kind: 'delivered', detail: '' };
+  };
   const leader = {
     id: 's1',
     clock,
@@ -43,6 +45,10 @@ async function withRejectedEnd() {
 test('a rejected end is given up only if the receiver has accepted something else since', async () => {
   const { delivery, receiver, signal, attempt, isWaiting } = await withRejectedEnd();
   delivery.forget('ops');
+  await attempt();
+  expect(isWaiting()).toBe(true);
+  delivery.forget('ops');
+  void receiver.send({ kind: 'firing', key: 'hangs' } as Notification, signal);
   await attempt();
   expect(isWaiting()).toBe(true);
   await receiver.send({ kind: 'firing', key: 'other' } as Notification, signal);
