@@ -45,6 +45,7 @@ test('a global installation from a git URL fails without --install-links, and na
   );
 });
 
+// It builds rollcall three times, so it has three times the time of the other tests.
 test("the guide's git commands work: globally with the npm of Node.js, and in a project with the latest npm", async () => {
   const folder = await mkdtemp(join(tmpdir(), 'rollcall-npm-git-'));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
@@ -62,4 +63,4 @@ test("the guide's git commands work: globally with the npm of Node.js, and in a 
     `${project} && ${again} && node_modules/.bin/rollcall --version && ${client}`,
     await withLatestNpm(folder),
   );
-});
+}, 1_200_000);

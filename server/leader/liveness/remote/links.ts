@@ -32,7 +32,7 @@ export interface LinkView {
   readonly clusterMs: number;
   /** The time since the election or the last pause of the leader. */
   readonly leadingMs: number;
-  /** The time since a server has started, or since the last reply of a server that no longer replies. */
+  /** The time since a server may last have heard an agent without the leader knowing; see `survey.ts`. */
   readonly blindAgoMs: number;
   /** See `allowedMs`. Default: 0. */
   readonly busyWith?: number;
