@@ -83,6 +83,10 @@ function withoutAdditions(table: Table, row: Fields): Fields {
       const { receipt: _, ...kept } = row;
       return { ...kept, alerts: (row.alerts as Array<PackedAlert | number>).map(withoutNumber) };
     }
+    case 'problems': {
+      const { earlierReleaseClusterMs: _, ...kept } = row;
+      return kept;
+    }
     case 'queued': {
       const { covers: _, informedPlaces: __, ...kept } = row;
       return kept;

@@ -118,16 +118,26 @@ export function parentRecovery(pass: Pass, { problem }: Question): Wait {
 /**
  * The first receivers of a route get the time of `escalate_after` to acknowledge. That time begins again
  * after a suppression or an acknowledgement, and a failure that has ended within it is never escalated.
+ *
+ * Once the first receivers have been notified, only what a person does begins the time again. Otherwise a
+ * parent that fails for a moment every few minutes would prevent the escalation for ever.
  */
 export function escalation(pass: Pass, question: Question): Wait | null {
-  const { escalatesAfterMs } = question.recipient;
-  if (escalatesAfterMs === 0) return null;
-  const record = pass.record(question.problem.id)!;
-  const releases = [record, ...(record.limited ?? []).filter((each) => stops(each, question.recipient))];
-  const releasedClusterMs = Math.max(...releases.map((each) => each.releasedClusterMs ?? -never));
+  const { recipient, problem } = question;
+  if (recipient.escalatesAfterMs === 0) return null;
+  const afterRelease = (clusterMs: number | null): number =>
+    (clusterMs ?? -never) + recipient.escalatesAfterMs;
+  const { releasedClusterMs, earlierReleaseClusterMs, limited = [] } = pass.record(problem.id)!;
+  const uninterruptedClusterMs =
+    earlierReleaseClusterMs === undefined
+      ? never
+      : Math.max(afterRelease(earlierReleaseClusterMs), latestEscalationClusterMs(pass, question));
+  const untilClusterMs = Math.max(
+    Math.min(afterRelease(releasedClusterMs), uninterruptedClusterMs),
+    ...limited.filter((each) => stops(each, recipient)).map((each) => afterRelease(each.releasedClusterMs)),
+  );
   return {
-    untilClusterMs:
-      isOver(question) && !wasDue(pass, question) ? never : releasedClusterMs + escalatesAfterMs,
+    untilClusterMs: isOver(question) && !wasDue(pass, question) ? never : untilClusterMs,
     why: (who) => who,
   };
 }

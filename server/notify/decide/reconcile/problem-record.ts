@@ -61,6 +61,8 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   const reason = root?.isInMaintenance ? root.name : ownReason;
   const maintenance = reason ? withoutEnd(reason, reasonLengthMax) : same?.maintenance;
   const failedParent = root?.isInMaintenance ? undefined : root?.name;
+  const isPlanned = suppressedBy === 'silence' || suppressedBy === 'maintenance' || root?.isSilenced === true;
+  const earlierReleaseClusterMs = isPlanned || isAcknowledged ? undefined : earlierRelease(same, isHeld);
   return {
     severity: isOpen ? problem.severity : null,
     suppressedBy,
@@ -68,6 +70,7 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
     releasedClusterMs,
     parent: suppressedBy === 'unconfirmed' ? '' : (failedParent ?? same?.parent ?? ''),
     ...(maintenance && { maintenance }),
+    ...(earlierReleaseClusterMs !== undefined && { earlierReleaseClusterMs }),
     due: [],
     announced: before?.announced ?? null,
     ended: isOpen ? null : withRoutedMeta(pass, problem),
@@ -75,6 +78,12 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
     ...(warning && { warning }),
     ...(receivers.length > 0 && { receivers }),
   };
+}
+
+/** Notes the last release when the problem begins to be held back, and keeps that time afterwards. */
+function earlierRelease(before: ProblemRecord | undefined, isHeld: boolean): number | undefined {
+  const isInterrupted = isHeld && before?.suppressedBy === null && !before.isAcknowledged;
+  return before?.earlierReleaseClusterMs ?? (isInterrupted ? (before.releasedClusterMs ?? 0) : undefined);
 }
 
 /** Returns until when the problem may recover by itself, if its root has recovered just now. */

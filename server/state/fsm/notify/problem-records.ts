@@ -32,6 +32,12 @@ export interface ProblemRecord {
    */
   readonly releasedClusterMs: number | null;
   /**
+   * What `releasedClusterMs` was before something that nobody had planned, such as a failed parent, held the
+   * problem back; 0 if it was null. An escalation counts from here. A silence, maintenance or acknowledgement
+   * removes this field.
+   */
+  readonly earlierReleaseClusterMs?: number | undefined;
+  /**
    * The failed parent (from `depends_on`) that suppresses or has suppressed the problem, such as
    * `node router-1`; '' if there is none.
    */
@@ -149,6 +155,7 @@ export const problemRecord = z.object({
   isAcknowledged: flag,
   limited: list(z.object({ receiver: text, releasedClusterMs: number.nullable() })).optional(),
   releasedClusterMs: number.nullable(),
+  earlierReleaseClusterMs: number.optional(),
   parent: text,
   maintenance: text.optional(),
   due: list(due),
