@@ -85,7 +85,7 @@ function fits(
   { Absence, AbsentMs = 0 }: AbsenceEvidence,
   first: Absence,
   last: Absence,
-  { cutOff }: NodeHistory,
+  { cutOff, disturbed }: NodeHistory,
   isDatedByServers: boolean,
 ): boolean {
   const excessMs = AbsentMs - (last.untilMs - first.fromMs);
@@ -95,7 +95,10 @@ function fits(
   const hasSeveralCauses = first !== last || cutOff.covers(first.fromMs, first.fromMs);
   const isReasonRight = Absence === trueReason(first) || (Absence === undefined && hasSeveralCauses);
   // An estimate may be the moment at which the servers went down, before they could notice the crash.
-  const lateMs = isDatedByServers ? verdictMs : timerMs;
+  // That also dates the power cut of a client agent if a fault then cost the servers their leader.
+  const mayHaveLostLeader =
+    first.isClient && first.hasBooted && disturbed.overlaps(first.fromMs, first.fromMs + verdictMs);
+  const lateMs = isDatedByServers || mayHaveLostLeader ? verdictMs : timerMs;
   return isReasonRight && excessMs >= -lateMs && excessMs <= earlyMs + startMs;
 }
 
