@@ -35,7 +35,7 @@ import {
 } from './tree-limits.ts';
 import { keepSentBytes } from './yaml-bytes.ts';
 import { readYaml } from './yaml-document.ts';
-import { reportYamlMistakes } from './yaml-mistakes.ts';
+import { reportYamlMistakes, valuelessEntry } from './yaml-mistakes.ts';
 
 /**
  * Parses the text of one configuration file. Returns undefined if it has syntax errors. With `keepSpelling`,
@@ -204,12 +204,18 @@ class Walk {
   #map(node: YAMLMap, at: Place, path: Path, depth: number): SourceObject {
     const own = new Map<string, { keyAt: Place; value: SourceNode }>();
     const merged = new Map<string, { keyAt: Place; value: SourceNode }>();
-    for (const pair of node.items) {
-      const key = isScalar(pair.key) ? String(pair.key.value) : undefined;
+    for (const [index, pair] of node.items.entries()) {
+      const mistake = valuelessEntry(node, index);
+      const key = mistake?.shownKey ?? (isScalar(pair.key) ? String(pair.key.value) : undefined);
       const keyAt = this.#placeAt((pair.key as Node | null)?.range?.[0] ?? 0);
       if (key === undefined) {
         this.#problems.error(keyAt, path, 'a key must be a scalar');
         continue;
+      }
+      if (mistake !== undefined) {
+        this.#problems.refusal(keyAt, path, mistake.message);
+        // Two different keys can be shown alike.
+        if (own.has(key)) continue;
       }
       const value = this.located(pair.value, [...path, key], depth + 1);
       if (key === '<<') {

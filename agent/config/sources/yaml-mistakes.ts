@@ -1,5 +1,14 @@
-/** Finds the places where YAML silently drops, joins or splits a part of a command. */
-import { type Document, isPair, isScalar, type Node, type Scalar, visit, type YAMLSeq } from 'yaml';
+/** Finds the places where YAML silently drops, joins or splits a part of a command or of another value. */
+import {
+  type Document,
+  isPair,
+  isScalar,
+  type Node,
+  type Scalar,
+  visit,
+  type YAMLMap,
+  type YAMLSeq,
+} from 'yaml';
 import { shellCommandIndex } from '../../../proto/schema/definitions/command-mistakes.ts';
 import type { Problems } from '../problems.ts';
 import type { Place } from './source-tree.ts';
@@ -86,4 +95,26 @@ export function reportYamlMistakes(
       if (level === 'error') for (const item of group) item.value = item.source;
     }
   }
+}
+
+/**
+ * Explains an entry in braces that YAML reads as a key without a value, as in `{role:web}` or `{token: ab,cd}`.
+ * Returns undefined for other entries. The rest of such a key can be a secret, so messages must use `shownKey`.
+ */
+export function valuelessEntry(
+  map: YAMLMap,
+  index: number,
+): { shownKey: string; message: string } | undefined {
+  const { key, value } = map.items[index]!;
+  if (!map.flow || value !== null || !isScalar(key)) return undefined;
+  const before = map.items[index - 1]?.value;
+  const text = String(key.value);
+  const name = /^[\w.-]+:/.exec(text)?.[0];
+  const followsComma = isScalar(before) && before.type === 'PLAIN' && before.range![1] + 1 === key.range![0];
+  if (name !== undefined)
+    return { shownKey: `${name}…`, message: `YAML needs a space after the colon of "${name}"` };
+  return {
+    shownKey: followsComma ? '…' : text,
+    message: 'this entry has no value: write KEY: VALUE, and put a value that contains a comma in quotes',
+  };
 }

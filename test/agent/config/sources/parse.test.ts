@@ -36,6 +36,30 @@ test('a .json file that is only valid YAML is an error', () => {
   expect(parse('{"server": true,}', 'a.yaml').problems).toEqual([]);
 });
 
+test.each([
+  ['meta: {role:web}', 'a.yaml:1:8: error: meta: YAML needs a space after the colon of "role:"'],
+  [
+    'r: {name: x, url:"http://h/SECRET"}',
+    'a.yaml:1:14: error: r: YAML needs a space after the colon of "url:"',
+  ],
+  ['r: {token: ab,SECRET}', expect.stringContaining('a.yaml:1:15: error: r: this entry has no value')],
+  ['meta: {web}', expect.stringContaining('a.yaml:1:8: error: meta: this entry has no value')],
+])(
+  'an entry in braces without a value is refused, and no later message can show its secret: %s',
+  (text, problem) => {
+    const { plain, problems } = parse(text);
+    expect(problems).toEqual([problem]);
+    expect(JSON.stringify(plain)).not.toContain('SECRET');
+  },
+);
+
+test('a key in braces may have a colon in it, an empty value, or a value in the style of JSON', () => {
+  expect(parse('m: {service:web: a, empty: , "json":1}')).toMatchObject({
+    plain: { m: { 'service:web': 'a', empty: null, json: 1 } },
+    problems: [],
+  });
+});
+
 test('an empty file and a file with only comments are valid', () => {
   expect(parse('').plain).toEqual({});
   expect(parse('# nothing yet\n---\n').plain).toEqual({});
