@@ -3,8 +3,8 @@
  * it must also be able to report that this task has failed.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { isExpected, messageOf } from '../../../proto/errors.ts';
-import { sleep } from '../../../proto/runtime/tasks/notifier.ts';
 import { generalReceivers } from '../../../proto/schema/notify/audience.ts';
 import type { NotifyConfig } from '../../../proto/schema/notify/config.ts';
 import type { ReceiverConfig } from '../../../proto/schema/notify/receivers.ts';
@@ -96,8 +96,10 @@ export class WarningSender {
   readonly #task: NotifyTask;
   readonly #signal: AbortSignal;
   readonly #receivers = new WeakMap<ReceiverConfig, Receiver>();
-  /** Names of the receivers that have a request in progress, or are waiting to retry one. */
+  /** Names of the receivers that have a request in progress. */
   readonly #busy = new Set<string>();
+  /** The wait before the next attempt, by receiver name. It ends early if somebody corrects the `settings`. */
+  readonly #pauses = new Map<string, { readonly untilMs: number; readonly settings: ReceiverConfig }>();
   /**
    * Time at which the open warnings are next repeated, by receiver name. Only receivers that need periodic
    * repeats (Alertmanager) have an entry; see `Receiver.refreshMs`.
@@ -118,12 +120,15 @@ export class WarningSender {
 
   /** Starts sending the warnings that are due, without waiting for the results. `found` has their present receivers. */
   run(found: readonly WarningDraft[]): void {
-    const { state, notify, logger } = this.#leader;
+    const { state, notify, logger, clock } = this.#leader;
     const config = notify.config();
     if (config === null || state().serverWarnings.size === 0) return;
     for (const receiver of config.receivers) {
       const { name } = receiver;
-      if (this.#busy.has(name)) continue;
+      const pause = this.#pauses.get(name);
+      const isPaused = pause && clock.nowMs() < pause.untilMs && isDeepStrictEqual(pause.settings, receiver);
+      if (isPaused || this.#busy.has(name)) continue;
+      this.#pauses.delete(name);
       this.#busy.add(name);
       this.#sendAll(config, receiver, found)
         .catch((error: unknown) => {
@@ -254,7 +259,7 @@ export class WarningSender {
           await propose({ kind: 'warning.sent', offset, name, sent: number });
       }
     }
-    await sleep(clock, pauseMs, this.#signal);
+    if (pauseMs > 0) this.#pauses.set(name, { untilMs: clock.nowMs() + pauseMs, settings });
   }
 
   /**

@@ -13,8 +13,10 @@ import { webhook } from '../../notify/receivers.ts';
 /** `ops` knows of a warning that has ended, and rejects that end. */
 async function withRejectedEnd() {
   const [harness, clock, { signal }] = [new FsmHarness(), new VirtualClock(), new AbortController()];
-  const config = notifyConfigOf({ receivers: [webhook('ops')] });
+  let config = notifyConfigOf({ receivers: [webhook('ops')] });
+  const sent: string[] = [];
   const send = async ({ kind, key }: Notification) => {
+    sent.push(kind);
     if (key === 'hangs') await new Promise(() => {});
     return kind === 'resolved' ? { kind: 'rejected', reason: 'HTTP 400' } : { kind: 'delivered', detail: '' };
   };
@@ -29,9 +31,12 @@ async function withRejectedEnd() {
   } as unknown as LeaderContext;
   const delivery = new Delivery(leader, { results: new Map() }, () => {});
   const sender = new WarningSender(leader, delivery, {} as NotifyTask, signal);
-  const attempt = async () => {
+  const attempt = async (waitMs = 61_000) => {
     sender.run([]);
-    await clock.settleFor(61_000);
+    await clock.settleFor(waitMs);
+  };
+  const apply = (fields) => {
+    config = notifyConfigOf({ receivers: [{ ...webhook('ops'), ...fields }] });
   };
   const warning = { kind: 'disk' as const, subject: 's1', node: 's1', output: 'full', receivers: ['ops'] };
   harness.commit({ kind: 'warning.begin', warning });
@@ -39,7 +44,15 @@ async function withRejectedEnd() {
   harness.commit({ kind: 'warning.end', offset: [...harness.fsm.state.serverWarnings.keys()][0]! });
   await attempt();
   const receiver = await delivery.makeReceiver(config.receivers[0]!);
-  return { delivery, receiver, signal, attempt, isWaiting: () => harness.fsm.state.serverWarnings.size > 0 };
+  return {
+    delivery,
+    receiver,
+    signal,
+    attempt,
+    apply,
+    sent,
+    isWaiting: () => harness.fsm.state.serverWarnings.size > 0,
+  };
 }
 
 test('a rejected end is given up only if the receiver has accepted something else since', async () => {
@@ -54,4 +67,16 @@ test('a rejected end is given up only if the receiver has accepted something els
   await receiver.send({ kind: 'firing', key: 'other' } as Notification, signal);
   await attempt();
   expect(isWaiting()).toBe(false);
+});
+
+test('a corrected receiver gets a rejected warning at once, and an unchanged one after its pause', async () => {
+  const { attempt, apply, sent } = await withRejectedEnd();
+  await attempt(1_000);
+  sent.length = 0;
+  apply({});
+  await attempt(1_000);
+  expect(sent).toEqual([]);
+  apply({ url: 'https://example.com/corrected' });
+  await attempt(1_000);
+  expect(sent).toEqual(['resolved']);
 });
