@@ -4,6 +4,7 @@ import { lastAbsenceOf, withAbsence } from '../fsm/availability/record.ts';
 import { withUnrecordedSpan } from '../fsm/availability/time.ts';
 import { changeTimeOf } from '../fsm/catalog/checks.ts';
 import { notifyOnlyChecksOf } from '../fsm/catalog/node-exits.ts';
+import { withCatalogStatus } from '../fsm/catalog/outdated-status.ts';
 import { severityTimeOf } from '../fsm/notify/subscriber-updates.ts';
 import { hostFactsOf } from '../fsm/problems/host-facts.ts';
 import { onHostReturned } from '../fsm/problems/returned-hosts.ts';
@@ -24,6 +25,8 @@ export const health: StepPart = {
     was(onHostReturned, () => {}),
     was(lastAbsenceOf, () => undefined),
     was(notifyOnlyChecksOf, () => []),
+    // A changed definition brought along the status from an old disk.
+    was(withCatalogStatus, (_, sent) => sent),
     // A new severity had only the time of its event.
     was(severityTimeOf, () => ''),
     // An absence of the servers was unknown even for what stayed down. The earlier ones remain so.

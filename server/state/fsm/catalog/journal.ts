@@ -39,6 +39,7 @@ import { checkInput, emitCheckEvent, removeCheck } from './checks.ts';
 import { admitTimeLimit, type MaintenanceLimitsState } from './maintenance-limits.ts';
 import type { RevokedNames } from './nodes.ts';
 import { upsertAgentNode } from './nodes.ts';
+import { withCatalogStatus } from './outdated-status.ts';
 import { removeService } from './services.ts';
 import { LimitedRows, sizeLimit, warnOfServices, warnOfSize } from './size-limit.ts';
 
@@ -92,6 +93,9 @@ export function applyJournal(
   // forgotten.
   const lastKnown = body.records.findLastIndex((record) => record.revision <= appliedInRun(record));
   let revision = lastKnown === -1 ? startOf(row, body) : appliedInRun(body.records[lastKnown]!);
+  // An agent uses a revision twice only if its disk has lost what it had sent.
+  const isBehind =
+    row.journalId === body.journalId && (body.records[lastKnown + 1]?.revision ?? Infinity) <= row.revision;
   let hasApplied = false;
   const endsBefore = batchLimiter(body.records);
   for (const record of body.records.slice(lastKnown + 1)) {
@@ -108,7 +112,7 @@ export function applyJournal(
     // see them.
     const isRemoval = removesFailingInstance(change, row.name, record);
     if (isRemoval) change.informTables();
-    applyRecord(change, row.name, record, rows);
+    applyRecord(change, row.name, record, rows, isBehind);
     if (isRemoval || mayEndDownTime(change, row.name, record)) change.informTables();
     if (rows.refused > 0) firstRefused ??= record;
   }
@@ -266,6 +270,7 @@ function applyRecord(
   node: string,
   record: JournalRecord,
   rows: LimitedRows,
+  isBehind: boolean,
 ): void {
   const { revision } = record;
   const observedWallMs = observedWallMsOf(change, record);
@@ -294,8 +299,10 @@ function applyRecord(
       if (
         admitTimeLimit(change, node, record.check, observedWallMs - record.observedAtWallMs) &&
         keepsRows(change, node)
-      )
-        rows.putCheck(checkInput(change, node, record.check), byAgent);
+      ) {
+        const sent = checkInput(change, node, record.check);
+        rows.putCheck(isBehind ? ruleOf(change.state, withCatalogStatus)(change, sent) : sent, byAgent);
+      }
       return;
     case 'check.remove':
       if (mayWriteCheckId('agent', record.check)) removeCheck(change, node, record.check, byAgent);
