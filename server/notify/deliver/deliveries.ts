@@ -23,7 +23,7 @@ import { earliest, type Now, never } from '../now.ts';
 import { type RecordChanges, summaryLane } from '../records/records.ts';
 import { summaryOf } from '../word/message-text.ts';
 import { nodeFactsOf } from '../word/node-facts.ts';
-import { type Summary, summarize } from '../word/summary.ts';
+import { keyOf, type Summary, summarize } from '../word/summary.ts';
 import { FailedList } from './failed-list.ts';
 import { type Attempt, Outbox } from './outbox.ts';
 
@@ -89,7 +89,7 @@ export class Deliveries {
     // A receiver may have a corrected URL, or the last leader may not have seen that it works again.
     for (const { name } of options.receivers) this.#toResend.add(name);
     this.retryFailed(({ result }) => result.detail === unknownReceiver);
-    const notifications = [...tables.queued.values()].sort((a, b) => a.sequence - b.sequence);
+    const notifications = [...tables.queued.values()].sort(bySequence);
     for (const queued of notifications) if (!options.kept?.has(queued.receiver)) this.#route(queued, now);
     const delivered = [...tables.recent.values()].filter(({ result }) => result === 'delivered');
     for (const [name, outbox] of this.outboxes)
@@ -131,14 +131,18 @@ export class Deliveries {
     for (const receiver of this.#toResend) {
       if (this.outboxes.get(receiver)?.count !== 0) continue;
       this.#toResend.delete(receiver);
-      const { serverWarnings, clock } = this.#options.state();
-      const troubleWallMs = earliest(serverWarnings.values(), ({ kind, subject, sinceWallMs }) =>
-        kind === 'delivery' && subject === receiver ? sinceWallMs : never,
-      );
-      // A step of the clock does not move the time of a failed notification.
-      const fromWallMs = Math.min(troubleWallMs, now.wallMs) - resentAgeMsMax - Math.max(0, clock.steppedMs);
-      this.#queueAgain(receiver, this.#failed.get(receiver)!.toResend(fromWallMs));
+      this.#queueAgain(receiver, this.#resendable(receiver, now));
     }
+  }
+
+  #resendable(receiver: string, now: Now): FailedNotification[] {
+    const { serverWarnings, clock } = this.#options.state();
+    const troubleWallMs = earliest(serverWarnings.values(), ({ kind, subject, sinceWallMs }) =>
+      kind === 'delivery' && subject === receiver ? sinceWallMs : never,
+    );
+    // A step of the clock does not move the time of a failed notification.
+    const fromWallMs = Math.min(troubleWallMs, now.wallMs) - resentAgeMsMax - Math.max(0, clock.steppedMs);
+    return this.#failed.get(receiver)!.toResend(fromWallMs);
   }
 
   /**
@@ -147,10 +151,15 @@ export class Deliveries {
    */
   combine(now: Now): void {
     for (const [receiver, outbox] of this.outboxes) {
-      // No summary can stand for the message about a restore.
-      const waiting = outbox.takeBacklog().filter(({ kind }) => kind !== 'restored');
+      const backlog = outbox.takeBacklog().filter(isCombinable);
+      if (backlog.length === 0) continue;
+      // The summary replaces these too. If they were sent after it, they would bring back an older state.
+      const rejected = this.#resendable(receiver, now).filter(followedIn(backlog));
+      const waiting = [...rejected.map(({ notification }) => notification), ...backlog].sort(bySequence);
       const summary = summarize(waiting, outbox.summaryCause);
       if (summary === null) continue;
+      const replaced = new Set(summary.replaced);
+      const dequeued = backlog.filter((each) => replaced.has(each));
       const incident = `${this.#options.logId.slice(0, 8)}-summary-${this.#sequence}`;
       const queued = {
         ...summary.content,
@@ -160,16 +169,20 @@ export class Deliveries {
         number: 1,
         covers: coversOf(summary, waiting),
         createdWallMs: earliest(
-          outbox.summaryCause === 'unreachable' ? waiting : summary.replaced,
+          outbox.summaryCause === 'unreachable' || dequeued.length === 0 ? backlog : dequeued,
           ({ createdWallMs }) => createdWallMs,
         ),
       };
       if (queued.total > 0) this.add(queued, now);
       for (const each of summary.renewed) this.add(each, now);
-      outbox.drop(summary.replaced);
+      outbox.drop(dequeued);
       // Remove the notifications in the Raft command that saves their summary. If an earlier command removed
       // them, a change of the leader between the two commands would lose them.
-      for (const each of summary.replaced) this.#changes.remove('queued', `${each.sequence}`, unitOf(queued));
+      for (const each of dequeued) this.#changes.remove('queued', `${each.sequence}`, unitOf(queued));
+      for (const each of rejected)
+        if (replaced.has(each.notification))
+          this.#failed.get(receiver)!.remove(each.notification, unitOf(queued));
+        else this.#queueAgain(receiver, [each]);
     }
   }
 
@@ -277,7 +290,7 @@ export class Deliveries {
   }
 
   #queueAgain(receiver: string, failed: readonly FailedNotification[]): void {
-    const inOrder = failed.map(({ notification }) => notification).sort((a, b) => a.sequence - b.sequence);
+    const inOrder = failed.map(({ notification }) => notification).sort(bySequence);
     for (const queued of inOrder) {
       this.#save(queued);
       this.#failed.get(receiver)!.remove(queued, unitOf(queued));
@@ -333,6 +346,25 @@ export class Deliveries {
     this.receivers.set(receiver, next);
     this.#changes.put('receivers', receiver, next);
   }
+}
+
+function bySequence(a: QueuedNotification, b: QueuedNotification): number {
+  return a.sequence - b.sequence;
+}
+
+/** No summary can stand for the message about a restore. */
+function isCombinable({ kind }: QueuedNotification): boolean {
+  return kind !== 'restored';
+}
+
+/** Returns a test of whether `backlog`, which is in order, has news about a check of a rejected notification. */
+function followedIn(backlog: readonly QueuedNotification[]): (failed: FailedNotification) => boolean {
+  const newest = new Map(
+    backlog.flatMap(({ alerts, sequence }) => alerts.map((alert) => [keyOf(alert), sequence] as const)),
+  );
+  return ({ notification }) =>
+    isCombinable(notification) &&
+    notification.alerts.some((alert) => (newest.get(keyOf(alert)) ?? 0) > notification.sequence);
 }
 
 /**

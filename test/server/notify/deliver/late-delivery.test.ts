@@ -182,6 +182,22 @@ test('a corrected URL gets a rejected summary once', () => {
   expect(run.core.deliveries.retryFailed()).toBe(0);
 });
 
+test('a rejected acknowledgement does not bring back the failure that a later summary has ended', () => {
+  const run = new Teams([target('blog')]);
+  const { answer } = run;
+  run.answer = () => ({ kind: 'rejected', reason: 'HTTP 400' });
+  run.turn('blog', 'critical', 60);
+  for (const seconds of [10, 600]) {
+    run.write(acknowledge({ node: 'blog', check: 'port' }));
+    run.seconds(seconds);
+    run.turn('blog', 'warning', 3_600);
+  }
+  run.answer = answer;
+  run.core.deliveries.noteRecovery('ops');
+  run.seconds(400);
+  expect(run.firstLines()).toEqual([expect.stringMatching(/^ops: blog has a warning/)]);
+});
+
 test('the removal of a failing website names only the website', () => {
   const run = new Teams([target('blog'), target('wiki')]);
   run.turn('blog', 'critical', 60);
