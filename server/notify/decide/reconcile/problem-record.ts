@@ -61,7 +61,8 @@ export function recordOf(pass: Pass, problem: Problem): ProblemRecord | null {
   const reason = root?.isInMaintenance ? root.name : ownReason;
   const maintenance = reason ? withoutEnd(reason, reasonLengthMax) : same?.maintenance;
   const failedParent = root?.isInMaintenance ? undefined : root?.name;
-  const isPlanned = suppressedBy === 'silence' || suppressedBy === 'maintenance' || root?.isSilenced === true;
+  const isPlanned =
+    suppressedBy === 'silence' || suppressedBy === 'maintenance' || root?.isInMaintenance === true;
   const earlierReleaseClusterMs = isPlanned || isAcknowledged ? undefined : earlierRelease(same, isHeld);
   return {
     severity: isOpen ? problem.severity : null,

@@ -22,17 +22,21 @@ function started() {
   return { run, parent, app, escalated };
 }
 
-test('a parent that fails for a moment every few minutes does not put off the escalation', () => {
-  const { parent, app, escalated } = started();
-  app('critical', 240);
-  for (const seconds of [240, 110]) {
-    parent('critical', 1);
-    parent('passing', seconds);
-  }
-  expect(escalated()).toEqual([]);
-  parent('passing', 30);
-  expect(escalated()).toHaveLength(1);
-});
+test.each([false, true])(
+  'a parent that fails for a moment every few minutes does not put off the escalation; silenced: %s',
+  (isSilenced) => {
+    const { run, parent, app, escalated } = started();
+    if (isSilenced) run.write(silenceNodes('db'));
+    app('critical', 240);
+    for (const seconds of [240, 110]) {
+      parent('critical', 1);
+      parent('passing', seconds);
+    }
+    expect(escalated()).toEqual([]);
+    parent('passing', 30);
+    expect(escalated()).toHaveLength(1);
+  },
+);
 
 test('an escalation that is due while the parent is down waits until the problem has had time to recover', () => {
   const { parent, app, escalated } = started();
@@ -61,7 +65,6 @@ test.each([
     { kind: 'notify.release', keys: ['web/app'], by: 'ann', token: '' },
   ],
   ['a silence', silenceNodes('web'), { kind: 'silence.remove', id: 'web' }],
-  ['a silence of the failed parent', silenceNodes('db'), { kind: 'silence.remove', id: 'db' }],
 ])(
   'the time begins again after %s, and a parent that fails before or after it changes nothing',
   (_, begin, end) => {
