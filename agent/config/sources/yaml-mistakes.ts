@@ -107,14 +107,15 @@ export function valuelessEntry(
 ): { shownKey: string; message: string } | undefined {
   const { key, value } = map.items[index]!;
   if (!map.flow || value !== null || !isScalar(key)) return undefined;
-  const before = map.items[index - 1]?.value;
-  const text = String(key.value);
+  const previous = map.items[index - 1];
+  const before = previous?.value ?? previous?.key;
+  const isSplitOff = isScalar(before) && before.type === 'PLAIN' && before.range![1] + 1 === key.range![0];
+  const text = isSplitOff ? '' : String(key.value);
   const name = /^[\w.-]+:/.exec(text)?.[0];
-  const followsComma = isScalar(before) && before.type === 'PLAIN' && before.range![1] + 1 === key.range![0];
   if (name !== undefined)
     return { shownKey: `${name}…`, message: `YAML needs a space after the colon of "${name}"` };
   return {
-    shownKey: followsComma ? '…' : text,
+    shownKey: /^[a-z_]+$/.test(text) ? text : '…',
     message: 'this entry has no value: write KEY: VALUE, and put a value that contains a comma in quotes',
   };
 }

@@ -53,6 +53,18 @@ test.each([
   },
 );
 
+test.each([
+  'token: ab,cd,SECRET',
+  'token:ab,SECRET',
+  'token: ab,SECRET:x',
+  'url https://h/SECRET',
+  'token=SECRET',
+])('no part of the secret in {%s} is shown', (entries) => {
+  const { plain, problems } = parse(`r: {${entries}}`);
+  expect(problems).not.toEqual([]);
+  expect(JSON.stringify([plain, problems])).not.toContain('SECRET');
+});
+
 test('a key in braces may have a colon in it, an empty value, or a value in the style of JSON', () => {
   expect(parse('m: {service:web: a, empty: , "json":1}')).toMatchObject({
     plain: { m: { 'service:web': 'a', empty: null, json: 1 } },
