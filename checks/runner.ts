@@ -112,6 +112,7 @@ export class CheckRunner {
     const check = new ScheduledCheck(this.#host, definition, isExternal, firstDelayMs);
     const saved = before?.save() ?? this.#saved.get(id);
     if (saved !== undefined) check.restore(saved, !before, !before && this.#hasRebooted);
+    check.isStatusFromDisk = before?.isStatusFromDisk ?? saved !== undefined;
     this.#saved.delete(id);
     this.#checks.set(id, check);
     const start = () => {

@@ -103,6 +103,8 @@ export class ScheduledCheck {
   /** Null unless this is a TTL check. */
   #ttl: TtlDeadline | null;
   #restored = false;
+  /** Whether the status is still the one from disk. Unlike `#restored`, this outlasts a new definition. */
+  isStatusFromDisk = false;
   /** Whether the check was restored after an agent restart and has not passed since. */
   #isRestarting = false;
   /**
@@ -305,7 +307,7 @@ export class ScheduledCheck {
     // outdated.
     const isLocalAlias = this.definition.spec.type === 'alias' && this.#loop === null;
     if (state.status === status || isLocalAlias) return;
-    if (this.#restored || state.resultWallMs === null) {
+    if (this.isStatusFromDisk || state.resultWallMs === null) {
       this.#setState(correctStatus(state, status, output, this.#now()), 'check');
       // Only a report gives a TTL check such a status. The time of that report was not saved.
       if (status !== 'critical') this.#ttl?.recordReport(this.#startedAtMs);
@@ -379,6 +381,7 @@ export class ScheduledCheck {
       ? { status, output: '' }
       : { status, output, resultCause: status === 'passing' ? undefined : resultCause };
     this.#restored = false;
+    this.isStatusFromDisk = false;
     // A check that was a warning before the restart has started when it is a warning again.
     const hasStarted = status === 'passing' || (status === 'warning' && this.#state.status === status);
     if (hasStarted && !this.#awaitsPass) this.#isRestarting = false;

@@ -517,6 +517,17 @@ test('a corrected status does not end the start period, and does not replace a r
   expect(changes).toMatchObject([{ to: 'passing' }, { to: 'critical', sinceRestartMs: 5_000 }]);
 });
 
+test('a saved status is also corrected after a new definition, but a result from before that definition is not', () => {
+  const { runner } = restarted({ ttl: '1m' }, 'passing');
+  runner.put(define({ ttl: '2m' }));
+  runner.correctSavedStatus('web', 'critical', 'refused');
+  expect(runner.view('web')!.status).toBe('critical');
+  runner.setStatus('web', 'passing', '', 'ttl');
+  runner.put(define({ ttl: '3m' }));
+  runner.correctSavedStatus('web', 'critical', 'refused');
+  expect(runner.view('web')!.status).toBe('passing');
+});
+
 test('the saved status of an alias is not corrected', () => {
   const { runner } = restarted({ alias_service: 'shop' }, 'critical');
   runner.correctSavedStatus('web', 'passing', 'ok');

@@ -93,9 +93,9 @@ export function applyJournal(
   // forgotten.
   const lastKnown = body.records.findLastIndex((record) => record.revision <= appliedInRun(record));
   let revision = lastKnown === -1 ? startOf(row, body) : appliedInRun(body.records[lastKnown]!);
-  // An agent uses a revision twice only if its disk has lost what it had sent.
-  const isBehind =
-    row.journalId === body.journalId && (body.records[lastKnown + 1]?.revision ?? Infinity) <= row.revision;
+  // An agent uses the revision of an earlier run again only if its disk has lost what it had sent.
+  const firstNew = body.records[lastKnown + 1];
+  const isBehind = firstNew !== undefined && runs.values().some((applied) => applied >= firstNew.revision);
   let hasApplied = false;
   const endsBefore = batchLimiter(body.records);
   for (const record of body.records.slice(lastKnown + 1)) {

@@ -23,6 +23,12 @@ test('a new definition from an agent that has lost records keeps the result of t
   expect(harness.fsm.state.catalog.check('web', 'shop')?.status).toBe('passing');
 });
 
+test('the same holds for a later batch of that agent', () => {
+  const { send, put } = withFailedCheck();
+  send('second', 1, { kind: 'check.put', check: checkOf('other') });
+  expect(put(2, { status: 'passing' })?.status).toBe('critical');
+});
+
 test('the status counts if the agent has lost nothing, or if the check begins anew', () => {
   expect(withFailedCheck().put(3, { status: 'passing' })?.status).toBe('passing');
   expect(withFailedCheck().put(2, { status: 'pending' })?.status).toBe('pending');
