@@ -35,11 +35,16 @@ function outagesOf(told: readonly Told[]): Outage[] {
     const isUp = ['passing', 'warning', 'alive', ''].includes(status);
     if (kind !== 'flapping' && isUp) {
       if (open) open.toS = atS;
+      else outages.push({ receiver, name, fromS: atS, toS: atS, kinds: [] });
     } else if (open) open.kinds.push(kind);
     else outages.push({ receiver, name, fromS: atS, toS: null, kinds: [kind] });
   }
-  // A failure can be over before it is told. A chat then gets only its end, unless a warning remains.
-  return outages.filter(({ fromS, toS }) => toS === null || toS - fromS >= 1);
+  return outages;
+}
+
+/** A failure can be over before it is told. A chat then gets only its end, unless a warning remains. */
+function isOverAtOnce({ fromS, toS }: Outage): boolean {
+  return toS !== null && toS - fromS < 1;
 }
 
 function compare(
@@ -51,10 +56,15 @@ function compare(
   const related = fleet.groups.filter((group) => quiets.some(({ thing }) => group.includes(thing))).flat();
   const violations: Violation[] = [];
   for (const name of new Set([...first, ...second].map((each) => each.name))) {
-    const [before, after] = [first, second].map((all) => all.filter((each) => each.name === name)) as [
+    const own = [first, second].map((all) => all.filter((each) => each.name === name));
+    const [before, after] = own.map((all) => all.filter((each) => !isOverAtOnce(each))) as [
       Outage[],
       Outage[],
     ];
+    // Checks that move can miss a failure that short, and flapping then begins one failure later.
+    const [brief, otherBrief] = own.map((all) => all.filter(isOverAtOnce).length);
+    const isFlapping = own.flat().some(({ kinds }) => kinds.includes('flapping'));
+    if (movesChecks(difference) && isFlapping && brief !== otherBrief) continue;
     const thing = thingOf(things, name);
     // The outage guard counts a share of all nodes, and its message also lists what is held back.
     const isMassFailure = [...before, ...after].some(({ kinds }) => kinds.includes('outage'));
