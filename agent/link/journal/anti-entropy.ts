@@ -188,6 +188,11 @@ export class AntiEntropy {
     this.#kick();
   }
 
+  /** Like `compareSoon`, with a random delay, because thousands of agents may return at once. */
+  compareAfterAbsence(): void {
+    if (!this.#stopped) this.#compareIn(this.#ports.random.unit() * reconnectSpreadMs);
+  }
+
   status(): SyncStatus {
     return {
       comparedAtWallMs: this.#comparedAtWallMs,
@@ -208,7 +213,7 @@ export class AntiEntropy {
     this.#retryTimer?.cancel();
     this.#retryTimer = undefined;
     // An agent that has moved was never out of contact, so the catalog is as right as it was before.
-    if (!isMove) this.#compareIn(this.#ports.random.unit() * reconnectSpreadMs);
+    if (!isMove) this.compareAfterAbsence();
     this.#kick();
   }
 

@@ -39,6 +39,8 @@ export interface Cluster {
   compareIntervalMs(): number;
   /** Starts to look for other agents with this node id. `onCopy` is called when one has run. */
   monitorNodeId(onCopy: () => void): void;
+  /** Set for a remote agent. `onReturn` is called when the leader is about to log that this host is back. */
+  monitorAbsence?(onReturn: () => void): void;
   /** Set if the agent tells the servers in its pings that its results are delayed. */
   monitorSync?(isDelayed: () => boolean): void;
   /**

@@ -40,6 +40,7 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
   assert(config.remote !== null && remoteNetwork !== undefined, 'a remote agent has URLs and a network');
   const runFile = await readLastRun(context);
   const token = () => agentTokens?.current().agent;
+  let absenceListener = () => {};
   const { calls } = makeAgentRpcHandlers(
     node,
     local.services,
@@ -50,7 +51,11 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
       targetCheck: (id) => parts.fleet.targetCheck(id),
       recheckForOthers: (id, request) =>
         parts.fleet.recheck(id, request) ?? parts.siteChecks.recheck(id, request),
-      runHistory: () => runHistory,
+      runHistory: () => {
+        // The leader asks for the history only when it logs this host's return.
+        absenceListener();
+        return runHistory;
+      },
       gossip: () => null,
       notePauses: async () => lookForPause(),
     },
@@ -165,6 +170,9 @@ export async function startRemoteCluster(context: AgentContext, parts: LocalPart
         () => idCheck.ask(link),
         () => remoteCompareIntervalMs * (1 + random.unit()),
       );
+    },
+    monitorAbsence: (onReturn) => {
+      absenceListener = onReturn;
     },
     monitorSync: (isDelayed) => {
       isSyncDelayed = isDelayed;

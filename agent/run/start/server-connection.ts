@@ -20,7 +20,7 @@ export interface ServerConnection {
 export function useServers(
   { config, host: { clock, random }, identity, logger, running }: AgentContext,
   { local, agentTokens, savedRights, fleet }: LocalParts,
-  { rpc, link, server, compareIntervalMs, monitorNodeId, monitorSync }: Cluster,
+  { rpc, link, server, compareIntervalMs, monitorNodeId, monitorAbsence, monitorSync }: Cluster,
 ): ServerConnection {
   link?.onConnected((isMove) => fleet.onConnected(isMove));
   const sync = new AntiEntropy({
@@ -42,6 +42,9 @@ export function useServers(
   });
   sync.start();
   monitorSync?.(() => sync.isDelayed);
+  // A host that was logged as left has lost its checks in the catalog. That can happen while it is connected,
+  // if a proxy or the network delivers the leave of an earlier run late.
+  monitorAbsence?.(() => sync.compareAfterAbsence());
   // If another agent has run with this agent's node id (from a copied data directory), it may have replaced
   // this agent's services and checks in the catalog. Sync with the catalog again in that case.
   monitorNodeId(() => sync.compareSoon());

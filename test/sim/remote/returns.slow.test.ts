@@ -96,3 +96,20 @@ test('a change that a laptop could not send before it was suspended is logged wi
     between(0, 7),
   );
 });
+
+test('a failing check stays a problem if the leave of an earlier run arrives after the next start', async () => {
+  const { cluster, observer, run } = await started({ servers: 1, hosts: siteOf('lisbon', 2) });
+  const host = cluster.host('lisbon-1');
+  host.programs[0]!.isUp = false;
+  await run(2 * minuteMs);
+  cluster.link('lisbon').isUp = false;
+  host.stop();
+  // TCP then repeats the leave just after the new run has compared its checks.
+  await run(10_000);
+  cluster.link('lisbon').isUp = true;
+  host.start();
+  await run(2 * minuteMs);
+  expect(observer.event('node.left lisbon-1')).toBeDefined();
+  expect((await cluster.catalog())['lisbon-1/shop']).toBe('critical');
+  expect(observer.told()).toEqual(['firing lisbon-1/shop']);
+});
