@@ -23,8 +23,8 @@ import { earliest, type Now, never } from '../now.ts';
 import { type RecordChanges, summaryLane } from '../records/records.ts';
 import { summaryOf } from '../word/message-text.ts';
 import { nodeFactsOf } from '../word/node-facts.ts';
-import { keyOf, type Summary, summarize } from '../word/summary.ts';
-import { FailedList } from './failed-list.ts';
+import { isCombinable, type Summary, summarize } from '../word/summary.ts';
+import { continuedBy, FailedList } from './failed-list.ts';
 import { type Attempt, Outbox } from './outbox.ts';
 
 export interface DeliveriesOptions {
@@ -154,7 +154,7 @@ export class Deliveries {
       const backlog = outbox.takeBacklog().filter(isCombinable);
       if (backlog.length === 0) continue;
       // The summary replaces these too. If they were sent after it, they would bring back an older state.
-      const rejected = this.#resendable(receiver, now).filter(followedIn(backlog));
+      const rejected = continuedBy(backlog, this.#resendable(receiver, now));
       const waiting = [...rejected.map(({ notification }) => notification), ...backlog].sort(bySequence);
       const summary = summarize(waiting, outbox.summaryCause);
       if (summary === null) continue;
@@ -350,21 +350,6 @@ export class Deliveries {
 
 function bySequence(a: QueuedNotification, b: QueuedNotification): number {
   return a.sequence - b.sequence;
-}
-
-/** No summary can stand for the message about a restore. */
-function isCombinable({ kind }: QueuedNotification): boolean {
-  return kind !== 'restored';
-}
-
-/** Returns a test of whether `backlog`, which is in order, has news about a check of a rejected notification. */
-function followedIn(backlog: readonly QueuedNotification[]): (failed: FailedNotification) => boolean {
-  const newest = new Map(
-    backlog.flatMap(({ alerts, sequence }) => alerts.map((alert) => [keyOf(alert), sequence] as const)),
-  );
-  return ({ notification }) =>
-    isCombinable(notification) &&
-    notification.alerts.some((alert) => (newest.get(keyOf(alert)) ?? 0) > notification.sequence);
 }
 
 /**

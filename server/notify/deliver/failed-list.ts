@@ -9,7 +9,7 @@ import {
 } from '../../state/fsm/notify/notifications.ts';
 import { deliveryOf } from '../../state/fsm/notify/receipts.ts';
 import type { RecordChanges } from '../records/records.ts';
-import { isAboutAny, summaryWithout } from '../word/summary.ts';
+import { isAboutAny, isCombinable, keyOf, summaryWithout } from '../word/summary.ts';
 
 /** The limit for all receivers together. It does not count the newest report of each open incident. */
 const expendableMax = 1_000;
@@ -168,6 +168,34 @@ export class FailedList {
   #isAboutOpen(notification: QueuedNotification): boolean {
     return incidentsOf(notification).some(([id]) => this.#openIncident(id) !== undefined);
   }
+}
+
+/**
+ * Returns those of the `failed` notifications that share a check or an incident with `backlog`. If one of these
+ * is also about other checks, the rest about those checks comes along, so that none of them lacks its end.
+ */
+export function continuedBy(
+  backlog: readonly QueuedNotification[],
+  failed: readonly FailedNotification[],
+): FailedNotification[] {
+  const subjectsOf = (each: QueuedNotification): string[] => [
+    each.incident,
+    ...incidentsOf(each).map(([id]) => id),
+    ...each.alerts.map(keyOf),
+  ];
+  const bySubject = new Map<string, FailedNotification[]>();
+  for (const each of failed.filter(({ notification }) => isCombinable(notification)))
+    for (const subject of subjectsOf(each.notification)) bySubject.getOrInsert(subject, []).push(each);
+  if (bySubject.size === 0) return [];
+  const found = new Set<FailedNotification>();
+  // The loop also visits the subjects that it adds.
+  const subjects = new Set(backlog.flatMap(subjectsOf));
+  for (const subject of subjects)
+    for (const each of bySubject.get(subject) ?? []) {
+      if (!found.has(each)) for (const other of subjectsOf(each.notification)) subjects.add(other);
+      found.add(each);
+    }
+  return [...found];
 }
 
 /** Whether the notification may be the first one about a failure. */

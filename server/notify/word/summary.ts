@@ -46,6 +46,11 @@ export interface Summary {
 /** Why a queue is combined. `returned`: the receiver has just got the summary of its unreachable time. */
 export type SummaryCause = keyof typeof urgentMax;
 
+/** No summary can stand for the message about a restore. */
+export function isCombinable({ kind }: QueuedNotification): boolean {
+  return kind !== 'restored';
+}
+
 /**
  * Builds a summary of the queued notifications in `waiting`, which must be sorted by sequence number. Returns
  * null if there is nothing to combine.
