@@ -116,6 +116,7 @@ export function valuelessEntry(
     return { shownKey: `${name}…`, message: `YAML needs a space after the colon of "${name}"` };
   return {
     shownKey: /^[a-z_]+$/.test(text) ? text : '…',
-    message: 'this entry has no value: write KEY: VALUE, and put a value that contains a comma in quotes',
+    message:
+      'this entry has no value: write KEY: VALUE with a space after the colon, or put a value that contains a comma in quotes',
   };
 }

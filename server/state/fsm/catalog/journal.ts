@@ -93,7 +93,8 @@ export function applyJournal(
   // forgotten.
   const lastKnown = body.records.findLastIndex((record) => record.revision <= appliedInRun(record));
   let revision = lastKnown === -1 ? startOf(row, body) : appliedInRun(body.records[lastKnown]!);
-  // An agent uses the revision of an earlier run again only if its disk has lost what it had sent.
+  // An agent uses the revision of an earlier run again only if its disk has lost what it had sent, or the
+  // whole journal.
   const firstNew = body.records[lastKnown + 1];
   const isBehind = firstNew !== undefined && runs.values().some((applied) => applied >= firstNew.revision);
   let hasApplied = false;
