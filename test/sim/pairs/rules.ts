@@ -76,9 +76,9 @@ function compare(
     const mayBeReassigned =
       thing?.kind === 'website' && failures.some((each) => isMachine(each.thing) && each.fromS < endS);
     if (movesChecks(difference) || mayBeReassigned) toleranceS += thing?.intervalS ?? 0;
-    // A late job of a remote host waits for that host's next ping, whose moment is random after a reconnection.
-    const hasReconnected = failures.some((each) => each.thing === thing?.on && each.toS < endS);
-    if (thing?.kind === 'job' && hasReconnected) toleranceS += 10;
+    // A late job of a remote host waits until the leader has heard of that host, which it asks about every 20 s,
+    // and then 5 s more. Any traffic of the host moves these moments.
+    if (thing?.kind === 'job' && ['remote host', 'site'].includes(thing.on?.kind ?? '')) toleranceS += 25;
     // A target that loses an agent gets a spare one, or else waits 30 s before the others decide alone.
     if (difference === 'a new host') toleranceS += 30;
     // A new leader waits 30 s for the reports of jobs, and counts the 60 s of a remote host's silence anew.
