@@ -375,14 +375,18 @@ class Judge {
   }
 
   /** Only the end of a check that has failed several times may wait, until that check is steady. */
-  #endWithinS({ receiver, name, kind }: Told): number {
+  #endWithinS(last: Told): number {
+    const { receiver, name } = last;
     // In a group, an end can wait for a flapping member.
     if (this.#programOf(receiver)?.groupS) return steadyS;
     const thing = thingOf(this.#things, name);
     const isOnce =
       thing !== undefined && this.#history.isExact && this.#truth.causesOf(thing, 3_600, true).length === 1;
-    // After a summary, the recoveries that follow are collected.
-    return isOnce && kind !== 'summary' && !this.#truth.wasRestored(steadyS) ? 75 : steadyS;
+    // After a summary, the recoveries that follow are collected, also those of a failure that was sent beside it.
+    const isAfterSummary = [...this.#last.get(receiver)!.values()].some(
+      (each) => each.kind === 'summary' && Math.abs(each.atS - last.atS) <= 90,
+    );
+    return isOnce && !isAfterSummary && !this.#truth.wasRestored(steadyS) ? 75 : steadyS;
   }
 
   #mayBeHeldBack(name: string): boolean {
