@@ -2,7 +2,7 @@
 import type { Violation } from '../checkers/violations.ts';
 import type { Told } from '../model/history.ts';
 import { thingOf } from '../model/truth.ts';
-import { isMachine } from './fleet.ts';
+import { isMachine, type Thing } from './fleet.ts';
 import { movesChecks, type Pair } from './random-pair.ts';
 
 /** From the message that something is down to the message that it is up again, perhaps with a warning. */
@@ -76,9 +76,11 @@ function compare(
     const mayBeReassigned =
       thing?.kind === 'website' && failures.some((each) => isMachine(each.thing) && each.fromS < endS);
     if (movesChecks(difference) || mayBeReassigned) toleranceS += thing?.intervalS ?? 0;
-    // A late job of a remote host waits until the leader has heard of that host, which it asks about every 20 s,
-    // and then 5 s more. Any traffic of the host moves these moments.
-    if (thing?.kind === 'job' && ['remote host', 'site'].includes(thing.on?.kind ?? '')) toleranceS += 25;
+    // Any traffic of a remote host moves its last contact, from which its failure counts, by up to a ping.
+    const isRemote = (each?: Thing): boolean => each?.kind === 'remote host' || each?.kind === 'site';
+    if (isRemote(thing)) toleranceS += 10;
+    // Its late job waits until the leader has heard of it, which asks every 20 s, and then 5 s more.
+    if (thing?.kind === 'job' && isRemote(thing.on)) toleranceS += 25;
     // A target that loses an agent gets a spare one, or else waits 30 s before the others decide alone.
     if (difference === 'a new host') toleranceS += 30;
     // A new leader waits 30 s for the reports of jobs, and counts the 60 s of a remote host's silence anew.
