@@ -472,7 +472,11 @@ class Judge {
       return;
     }
     // A reminder changes nothing about whether a check is known as flapping.
-    known.set(name, kind === 'repeat' && before?.kind === 'flapping' ? { ...told, kind: 'flapping' } : told);
+    const last = kind === 'repeat' && before?.kind === 'flapping' ? { ...told, kind: 'flapping' } : told;
+    // The end of a warning that says "now has a problem" takes back nothing of a failure that was already told.
+    const confirms =
+      kind === 'resolved' && told.status === 'critical' && before !== undefined && saysDown(before);
+    if (!confirms) known.set(name, last);
     const check = (rule: string, why: string | null) => {
       if (why !== null) this.#violate(rule, `${receiver} gets "${title}" (${kind}), ${why}`);
     };
