@@ -7,7 +7,7 @@ export const systemMutants: readonly Mutant[] = [
     bug: 'an agent does not compare its checks with the catalog soon after it connects to a server',
     test: 'test/agent/link/journal/anti-entropy.test.ts',
     file: 'agent/link/journal/anti-entropy.ts',
-    from: '    if (!isMove) this.#compareIn(this.#ports.random.unit() * reconnectSpreadMs);\n',
+    from: '    if (!isMove) this.compareAfterAbsence();\n',
     to: '',
   },
   {
