@@ -173,16 +173,19 @@ export class Deliveries {
           ({ createdWallMs }) => createdWallMs,
         ),
       };
+      // This comes first, because adding an acknowledgement would queue its rejected report again.
+      for (const { notification } of rejected)
+        if (replaced.has(notification)) this.#failed.get(receiver)!.remove(notification, unitOf(queued));
       if (queued.total > 0) this.add(queued, now);
       for (const each of summary.renewed) this.add(each, now);
       outbox.drop(dequeued);
       // Remove the notifications in the Raft command that saves their summary. If an earlier command removed
       // them, a change of the leader between the two commands would lose them.
       for (const each of dequeued) this.#changes.remove('queued', `${each.sequence}`, unitOf(queued));
-      for (const each of rejected)
-        if (replaced.has(each.notification))
-          this.#failed.get(receiver)!.remove(each.notification, unitOf(queued));
-        else this.#queueAgain(receiver, [each]);
+      this.#queueAgain(
+        receiver,
+        rejected.filter(({ notification }) => !replaced.has(notification)),
+      );
     }
   }
 
