@@ -375,17 +375,19 @@ class Judge {
   }
 
   /** Only the end of a check that has failed several times may wait, until that check is steady. */
-  #endWithinS(last: Told): number {
-    const { receiver, name } = last;
+  #endWithinS({ receiver, name, kind }: Told): number {
     // In a group, an end can wait for a flapping member.
     if (this.#programOf(receiver)?.groupS) return steadyS;
     const thing = thingOf(this.#things, name);
     const isOnce =
       thing !== undefined && this.#history.isExact && this.#truth.causesOf(thing, 3_600, true).length === 1;
-    // After a summary, the recoveries that follow are collected, also those of a failure that was sent beside it.
-    const isAfterSummary = [...this.#last.get(receiver)!.values()].some(
-      (each) => each.kind === 'summary' && Math.abs(each.atS - last.atS) <= 90,
-    );
+    // For 90 s after a summary, recoveries are collected, also that of a failure which was sent beside it.
+    const recoveredS = (thing && this.#truth.failureOf(thing, steadyS)?.toS) ?? Infinity;
+    const isAfterSummary =
+      kind === 'summary' ||
+      [...this.#last.get(receiver)!.values()].some(
+        (each) => each.kind === 'summary' && each.atS <= recoveredS && recoveredS <= each.atS + 90,
+      );
     return isOnce && !isAfterSummary && !this.#truth.wasRestored(steadyS) ? 75 : steadyS;
   }
 
@@ -473,9 +475,9 @@ class Judge {
     }
     // A reminder changes nothing about whether a check is known as flapping.
     const last = kind === 'repeat' && before?.kind === 'flapping' ? { ...told, kind: 'flapping' } : told;
-    // The end of a warning that says "now has a problem" takes back nothing of a failure that was already told.
-    const confirms =
-      kind === 'resolved' && told.status === 'critical' && before !== undefined && saysDown(before);
+    // In a chat, the end of a warning that says "now has a problem" takes back nothing of the failure.
+    const isNowDown = kind === 'resolved' && told.status === 'critical' && /\bnow\b/.test(title);
+    const confirms = isNowDown && !this.#programOf(receiver) && before !== undefined && saysDown(before);
     if (!confirms) known.set(name, last);
     const check = (rule: string, why: string | null) => {
       if (why !== null) this.#violate(rule, `${receiver} gets "${title}" (${kind}), ${why}`);

@@ -78,9 +78,10 @@ function compare(
     if (movesChecks(difference) || mayBeReassigned) toleranceS += thing?.intervalS ?? 0;
     // Any traffic of a remote host moves its last contact, from which its failure counts, by up to a ping.
     const isRemote = (each?: Thing): boolean => each?.kind === 'remote host' || each?.kind === 'site';
-    if (isRemote(thing)) toleranceS += 10;
+    let beginningS = isRemote(thing) ? 10 : 0;
     // Its late job waits until the leader has heard of it, which asks every 20 s, and then 5 s more.
-    if (thing?.kind === 'job' && isRemote(thing.on)) toleranceS += 25;
+    const isLate = failures.some((each) => each.thing === thing && each.how === 'does not run');
+    if (isLate && isRemote(thing?.on)) beginningS = 25;
     // A target that loses an agent gets a spare one, or else waits 30 s before the others decide alone.
     if (difference === 'a new host') toleranceS += 30;
     // A new leader waits 30 s for the reports of jobs, and counts the 60 s of a remote host's silence anew.
@@ -90,7 +91,7 @@ function compare(
       (movesChecks(difference) && kinds.includes('flapping')) || kinds.join();
     const isSame = (a: Outage, b: Outage) =>
       kindsOf(a) === kindsOf(b) &&
-      Math.abs(a.fromS - b.fromS) <= toleranceS &&
+      Math.abs(a.fromS - b.fromS) <= toleranceS + beginningS &&
       Math.abs((a.toS ?? -1e9) - (b.toS ?? -1e9)) <= toleranceS;
     if (before.length === after.length && before.every((each, n) => isSame(each, after[n]!))) continue;
     const [without, within] = [before, after].map(
